@@ -352,39 +352,3 @@ def test_times_and_points_outside_the_clip(queue, source):
         submit(queue, source, time=0.5)
     with pytest.raises(RequestError, match="900,10 is outside the frame, which has 96x64 pixels"):
         submit(queue, source, time=0.5, hint=[[1, 1]], exclude=[[900, 10]])
-
-
-@pytest.fixture
-def free_model(monkeypatch):
-    """Finds the same two rectangles with exchanged IDs, and one of them wider."""
-    ids = np.zeros((64, 96), np.uint16)
-    ids[20:40, 30:68], ids[48:62, 4:24] = 4, 3
-
-    def stream(segmenter, clip):
-        assert segmenter.networks.free_weights
-        return (result_from_masks(frame, (ids > 0).astype(np.float32), ids) for frame in clip)
-
-    monkeypatch.setattr("gsanet.segment.segmenter.Segmenter.stream", stream)
-
-
-@pytest.mark.parametrize(("objects", "places"), [(None, {ADDED, SQUARE, SMALL}), ([3], {ADDED, SQUARE})])
-def test_the_model_free_repeats_marks_and_the_choice_of_objects(queue, source, correct, free_model, objects, places):
-    corrected = correct(source, time=0.25, marks=[{"points": [ADDED]}])
-    job = submit(queue, corrected, commercial=True, objects=objects)
-    assert not queue.status(job).can_stop, "the frames of two models must not mix"
-    assert shown(correct(corrected, job)) == places and queue.status(job).model == "free"
-    assert all(decode_ids(read_mask(job.folder, view), (64, 96))[30, 64] for view in job.preview.views)
-    assert shown(correct(job, quality="best")) == places
-
-
-def test_a_removed_object_stays_out_if_new_masks_join_it_with_a_kept_one(source, correct, monkeypatch):
-    ids = np.uint16(decode_ids(read_mask(source.folder, source.preview.views[0]), (64, 96)) > 0)
-    corrected = correct(source, time=0.25, marks=[{"points": [ADDED]}], removed=[4])
-    results = lambda _, clip: (result_from_masks(frame, np.float32(ids), ids) for frame in clip)  # noqa: E731
-    monkeypatch.setattr("gsanet.segment.segmenter.Segmenter.stream", results)
-    assert shown(correct(corrected, backdrop="none")) == {ADDED, SQUARE}
-
-
-def test_the_switch_to_free_takes_no_new_marks(queue, source):
-    with pytest.raises(RequestError, match="commercial only repeats earlier marks"):
-        submit(queue, source, commercial=True, hint=[ADDED])

@@ -149,8 +149,3 @@ def test_only_the_marked_shots_are_unfinished(queue, source, stop, correct):
     assert queue.status(stopped).uncorrected == [(6, 11)]
     job, changed = continued(correct, stopped)
     assert sorted(changed) == [*range(6, 12)] and not job.preview.uncorrected
-
-
-def test_another_model_repeats_the_waiting_marks_too(queue, source, stop):
-    stopped = stop(source, 2, time=0.25, hint=[ADDED], more=[{"time": 0.5, "hint": [OTHER_ADDED]}])
-    assert [index for index, _ in submit(queue, stopped, commercial=True).preview.corrections] == [3, 6]

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from gsanet.preview.correct.losses import Loss
 from gsanet.preview.correct.marked_shots import MarkedShot
 from gsanet.preview.correct.unfinished import Unfinished, WaitingStep
 from gsanet.preview.frames import PreviewFrame, PreviewPosition
@@ -44,7 +45,9 @@ class PreviewState:
     parts: dict[int, int] = field(default_factory=dict)
     """ID of each separate region that marks have added -> ID of the object with which it stays, or 0."""
     outside: list[MarkedShot] = field(default_factory=list)
-    """The corrections outside the part. A later job with their frames repeats them."""
+    """The corrected shots outside the part. A later job with their frames starts from their masks."""
+    losses: list[Loss] = field(default_factory=list)
+    """The choices that new runs have not repeated. Each stays until the user corrects its shot again."""
 
     @property
     def uncorrected(self) -> list[range]:

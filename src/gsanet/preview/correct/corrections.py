@@ -1,31 +1,29 @@
 """Applies the corrections of a job to the masks of its preview, one after the other."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence, Set
+from collections.abc import Callable, Iterator, Set
 from contextlib import closing
 from dataclasses import replace
-from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from gsanet.preview.correct.chosen_masks import ChosenMask, sample_indices
 from gsanet.preview.correct.drafts import Drafts
-from gsanet.preview.correct.repeated_corrections import RepeatedCorrections
+from gsanet.preview.correct.losses import Loss, check_clicks
+from gsanet.preview.correct.new_run import find_losses, follow_corrected
 from gsanet.preview.correct.request import AFTER, BEFORE, DRAFTS, EARLIER_MASKS, MASKS, CorrectionRequest
 from gsanet.preview.correct.unfinished import Unfinished, WaitingStep
-from gsanet.preview.frames import PreviewFrame, decode_ids
+from gsanet.preview.frames import decode_ids
 from gsanet.preview.missing_frames import has_chosen_objects, resume_point
-from gsanet.preview.shots import best_frame, ids_in, shots_at, without_objects
+from gsanet.preview.shots import best_frame, ids_in, shots_at
 from gsanet.preview.state import PreviewState
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.correct.corrected_masks import read_corrected, write_corrected
 from gsanet.results.correct.corrector import Corrector, frames_left
 from gsanet.results.correct.marks import kept_objects
-from gsanet.results.correct.mends import masks_of, with_mends
 from gsanet.results.correct.options import Correction
-from gsanet.results.render.two_passes import Progress, Results
+from gsanet.results.render.two_passes import Progress
 from gsanet.segment.label_images import Ids, most_common_id, nearest_label, visible_ids
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.object_choice import ALL
-from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.guidance import shots_with
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
@@ -44,6 +42,7 @@ class JobCorrections:
     Attributes:
         unfinished: the remaining work.
         lacks_frames: whether the source was unfinished. The job then ends with :meth:`segment_again`.
+        losses: the choices that this job has not repeated.
     """
 
     def __init__(
@@ -55,14 +54,14 @@ class JobCorrections:
         drafts: Drafts,
         on_change: Callable[[Unfinished, dict[int, int]], object],
     ) -> None:
-        self._options, self._preview, self._request = networks.options, preview, request
+        self._networks, self._preview, self._request = networks, preview, request
         self._clip, self._drafts, self._on_change = clip, drafts, on_change
         self._size, self._length = (clip.height, clip.width), clip.length or 0
         self._corrected = read_corrected(Path(EARLIER_MASKS)) if preview.applied else {}
         begun = preview.corrections[: preview.applied]
         self._corrector = Corrector(clip, networks, drafts, self._corrected, begun, lambda _: self._write_masks())
         self.unfinished = _planned_work(preview, request)
-        self._repeated = RepeatedCorrections(preview.corrections, request.kept_masks, drafts)
+        self.losses: list[Loss] = [*find_losses(request.masks, clip, drafts)]
         self.lacks_frames = next(clip.frames_at([len(drafts.views)]), None) is not None
 
     def run(self, progress: Progress) -> None:
@@ -94,32 +93,28 @@ class JobCorrections:
 
         views = self._drafts.frames
         count = self.unfinished.run_frames([view.time for view in views])
-        shots = [*dict.fromkeys(self._shot(index) for index, _ in self._corrector.steps)]
+        shots = sorted({self._shot(index) for index, _ in self._corrector.steps}, key=lambda shot: shot.start)
+        samples = self._samples(shots)
         for shot in shots:
             self._hold_objects(range(max(count, shot.start), shot.stop), self._drafts.object_ids(shot), shot)
-        emptied = [shot for shot in shots if not self._drafts.object_ids(shot)]
-        results = self._new_results(views[:count], sorted(shots, key=lambda shot: shot.start))
-        results = without_objects(results, lambda result: any(result.index in shot for shot in emptied))
+        from_user = has_chosen_objects(self._networks.options) or any(count - 1 in shot for shot in shots)
+        point = resume_point(self._clip, views[:count], from_user=from_user, file=DRAFTS) if count else None
+        results = follow_corrected(self._networks, self._clip, self._corrected, self._corrector.steps, shots, point)
         self._drafts.replace_all(results if count else with_warnings(results, self._clip), report, self._corrected)
+        self.losses += find_losses(samples, self._clip, self._drafts)
         self._update(runs_again=False, run_time=None)
 
-    def _new_results(self, finished: Sequence[PreviewFrame], shots: Sequence[range]) -> Results:
-        """Results after the *finished* frames. Outside the marked *shots*, they have the subjects of a fresh run."""
-        clip, masks = self._clip, masks_of(self._corrected)
-        parts = None if has_chosen_objects(self._options) else shots
-        from_user = parts is None or any(len(finished) - 1 in part for part in parts)
-        point = resume_point(clip, finished, from_user=from_user, file=DRAFTS) if finished else None
-        followed = follow_objects(
-            clip, masks, self._corrector.networks.with_options(object=ALL), parts=parts, resume=point
-        )
-        with closing(with_mends(followed, clip, self._corrected)) as results:
-            for result in islice(results, bool(point), None):
-                yield result.copy_with(painted=self._corrector.painted(result.index))
+    def _samples(self, shots: list[range]) -> list[ChosenMask]:
+        """The present objects of some *shots*, as far as these have drafts."""
+        views = self._drafts.frames
+        drafted = filter(None, (range(len(views))[shot.start : shot.stop] for shot in shots))
+        indices = (index for shot in drafted for index in sample_indices(views, shot))
+        return [ChosenMask.encode(views[index].time, self._corrector.ids(index)) for index in indices]
 
     def _shot(self, index: int) -> range:
         """The frames of the shot of a frame."""
         if self.lacks_frames:
-            return shots_with([index], self._clip, self._options)[0]
+            return shots_with([index], self._clip, self._networks.options)[0]
         return shots_at(self._drafts.frames, [index])[0]
 
     def _write_masks(self) -> None:
@@ -133,25 +128,22 @@ class JobCorrections:
         """Begins each correction, and yields it with the index of its frame. Follow each before the next."""
         if self.unfinished.directions:
             yield self._corrector.steps[-1][0], self.unfinished.begun
-        for number, (index, (step, keep_earlier)) in enumerate(self._waiting_steps()):
+        indices = [index for index, _ in self._preview.corrections[self._preview.applied :]]
+        for number, (index, (step, keep_earlier)) in enumerate(zip(indices, self.unfinished.waiting, strict=True)):
             if step.removed:  # earlier corrections of this job may have added objects
                 step = replace(step, objects=tuple(sorted(ids_in(self._drafts.frames) - {*step.removed})))
             if not step.points:
                 before = self._corrector.ids(index)
-                after = self._repeated.without_strays(index, kept_objects(before, step))
+                after = kept_objects(before, step)
             elif number or not Path(AFTER).exists():
                 before = self._corrector.ids(index)
                 after = self._corrector.apply_marks(index, step, before)
             else:  # the mask that the client has seen
                 before, after = (decode_ids(Path(name).read_bytes(), self._size) for name in (BEFORE, AFTER))
+            if self._request.repeats:  # the user has not seen this answer
+                self.losses += check_clicks(step, after)
             self._begin(index, step, before, after, keep_earlier=keep_earlier)
             yield index, step
-
-    def _waiting_steps(self) -> Iterable[tuple[int, WaitingStep]]:
-        preview = self._preview
-        if self._request.repeats:
-            return ((index, WaitingStep(step, False)) for index, step in self._repeated)
-        return zip((index for index, _ in preview.corrections[preview.applied :]), self.unfinished.waiting, strict=True)
 
     def _begin(self, index: int, step: Correction, before: Ids, after: Ids, *, keep_earlier: bool) -> None:
         """Stores the marked frame of a correction, and plans its directions."""
@@ -181,8 +173,6 @@ class JobCorrections:
 
 def _planned_work(preview: PreviewState, request: CorrectionRequest) -> Unfinished:
     """The work of a stopped source, and then that of a *request*."""
-    if request.repeats:
-        return Unfinished()
     stopped = preview.unfinished
     new = [step for _, step in preview.corrections[preview.applied + len(stopped.waiting) :]]
     return replace(

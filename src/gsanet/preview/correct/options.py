@@ -21,8 +21,8 @@ class Corrections(Correction):
     keep_earlier: bool = False
     """Whether the points hold only from their frame on. Earlier frames then keep their masks."""
     commercial: bool = False
-    """Whether to cut out the clip again with the model `free`, and to repeat all its clicks and strokes. The request
-    may choose `objects`, and has no points."""
+    """Whether to cut out the clip again with the model `free`, starting from the masks of the chosen objects. The
+    request may choose `objects`, and has no points."""
     backdrop: str | None = None
     """Another value of this option of the job. As with `commercial`, the clip is cut out again."""
     part: tuple[NonNegativeFloat, PositiveFloat | None] | None = None

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
-from gsanet.preview.correct.marked_shots import KeptMask
+from gsanet.preview.correct.chosen_masks import ChosenMask
 
 MASKS, EARLIER_MASKS, BEFORE, AFTER = "masks.npz", "earlier.npz", "before.png", "after.png"
 """Files of a correction: the masks of its corrected frames, those of its source, and its first new frame."""
@@ -21,7 +21,7 @@ class CorrectionRequest:
     runs_again: bool = False
     """Whether the whole clip is segmented again after them."""
     repeats: bool = False
-    """Whether the job cuts out its part afresh, and then repeats all corrections."""
-    kept_masks: list[KeptMask] = field(default_factory=list)
-    """For such a job: the objects that stay in the shots from which the user has removed some."""
+    """Whether the job first cuts out its part afresh."""
+    masks: list[ChosenMask] = field(default_factory=list)
+    """For such a job: the objects of the marked shots."""
     task: Literal["correct"] = "correct"

@@ -5,16 +5,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 from math import inf
 
-from gsanet.preview.correct.marked_shots import MarkedShot, marked_shots, split_shots
+from gsanet.preview.correct.losses import Loss
+from gsanet.preview.correct.marked_shots import CorrectedPreview, MarkedShot, split_shots, with_unused_ids
 from gsanet.preview.correct.options import Corrections
 from gsanet.preview.correct.request import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, CorrectionRequest
-from gsanet.preview.correct.unfinished import TOLERANCE, WaitingStep, count_until
+from gsanet.preview.correct.unfinished import TOLERANCE, Unfinished, WaitingStep, count_until
 from gsanet.preview.finished_frames import write_finished
 from gsanet.preview.frames import PREVIEW, read_mask
-from gsanet.preview.shots import shots_at
+from gsanet.preview.shots import ids_in, shots_at
 from gsanet.preview.state import PreviewState
 from gsanet.results.correct.corrected_masks import read_corrected, write_corrected
-from gsanet.results.correct.options import Steps
+from gsanet.results.correct.options import Correction, Steps
 from gsanet.results.store.hard_links import link_or_copy
 from gsanet.serve.http.new_steps import new_steps
 from gsanet.serve.http.preview_queries import frame_index, with_kept_objects
@@ -62,7 +63,9 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
         job.model = commercial_model().name if options.commercial else job.model
     if name or not (new or source.preview.corrections):
         part, shots = TimeRange(*options.part) if options.part else source.settings.span, _marked_shots(source, new)
-        _repeat(queue, job, _with_marked_shots(queue, source, part, shots), shots)
+        part, distant = _with_marked_shots(queue, source, part, shots)
+        _repeat(queue, job, part, shots)
+        job.preview.losses = _carried_losses(source) + distant
     else:
         job.request = CorrectionRequest(options.keep_earlier, runs_again=bool(options.quality))
         _add_corrections(queue, job, source, new)
@@ -94,12 +97,13 @@ def submit_part(queue: JobQueue, source: ServedJob, job: ServedJob, form: Upload
     has_frames = bool(source.preview.views) and (source.state == "done" or not source.applies_corrections)
     removal = with_kept_objects(Corrections(removed=options.removed), source)
     shots = _marked_shots(source, new_steps(source, removal)) if has_frames else source.preview.outside
-    part = _with_marked_shots(queue, source, job.settings.span, shots)
+    part, distant = _with_marked_shots(queue, source, job.settings.span, shots)
     joined = _joined_part(source, part, queue.limits.max_seconds) if has_frames else None
     if joined is None or split_shots(source.preview.outside, joined)[0]:
         _repeat(queue, job, part, shots)
     else:
         _take_frames(job, source, joined)
+    job.preview.losses = _carried_losses(source) + distant
     queue.submit(job)
 
 
@@ -117,6 +121,7 @@ def _add_corrections(queue: JobQueue, job: ServedJob, source: ServedJob, new: St
         unfinished=replace(old.unfinished, directions=directions, waiting=tuple(own for _, own in waiting)),
         parts=old.parts.copy(),
         outside=old.outside,
+        losses=_remaining_losses(old, new),
     )
     link_or_copy(source.folder / PREVIEW, job.folder / EARLIER_PREVIEW)
     if earlier:  # frames that *source* has added before the corrected ones shift their indices
@@ -133,19 +138,34 @@ def _waiting_steps(source: ServedJob) -> list[tuple[int, WaitingStep]]:
     return [(frame_index(source, own.correction), own) for own in source.preview.unfinished.waiting]
 
 
+def _remaining_losses(preview: PreviewState, new: Steps) -> list[Loss]:
+    """The losses of a *preview* outside the shots with *new* corrections. The user has seen those shots."""
+    shots = shots_at(preview.views, (index for index, _ in new))
+    seen = {preview.views[index].time for shot in shots for index in shot}
+    return [loss for loss in preview.losses if loss.time not in seen]
+
+
+def _carried_losses(source: ServedJob) -> list[Loss]:
+    """The losses that the masks of *source* pass on. Another part may reach the distant corrections."""
+    return [loss for loss in source.preview.losses if loss.cause != "distant"]
+
+
 def _marked_shots(source: ServedJob, new: Steps) -> list[MarkedShot]:
-    """All corrections of the clip of *source*, with some *new* ones."""
-    begun, size = source.preview.corrections_from(), (source.upload.media.height, source.upload.media.width)
-    count = len(begun) - bool(source.preview.unfinished.directions)
-    unfinished = [*begun[count:], *((index, own.correction) for index, own in _waiting_steps(source)), *new]
-    return [
-        *source.preview.outside,
-        *marked_shots(source.folder, source.preview.views, size, begun[:count], unfinished),
-    ]
+    """All corrected shots of the clip of *source*, with some *new* corrections."""
+    old, size = source.preview, (source.upload.media.height, source.upload.media.width)
+    corrected = read_corrected(source.folder / MASKS, old.added_before(old.views)) if old.corrections else {}
+    waiting = [*_waiting_steps(source), *((index, WaitingStep(step, False)) for index, step in new)]
+    preview = CorrectedPreview(source.folder, old.views, size, corrected, old.unfinished)
+    return [*with_unused_ids(old.outside, ids_in(old.views)), *preview.marked_shots(old.corrections_from(), waiting)]
 
 
-def _with_marked_shots(queue: JobQueue, source: ServedJob, part: TimeRange, shots: Sequence[MarkedShot]) -> TimeRange:
-    """A *part* with the marked *shots* that reach into it. The tracker carries corrections only from frame to frame."""
+def _with_marked_shots(
+    queue: JobQueue, source: ServedJob, part: TimeRange, shots: Sequence[MarkedShot]
+) -> tuple[TimeRange, list[Loss]]:
+    """A *part* with the marked *shots* that reach into it, and the losses of those that are too far away.
+
+    The tracker carries masks only from frame to frame.
+    """
 
     def reaches(shot: MarkedShot) -> bool:
         if shot.overlaps(part):
@@ -156,28 +176,34 @@ def _with_marked_shots(queue: JobQueue, source: ServedJob, part: TimeRange, shot
         return not queue.source.has_cut(source, max(last, shot.first - _SEARCHED_SECONDS), shot.first)
 
     if all(part.start <= shot.first and shot.last + TOLERANCE < (part.end or inf) for shot in shots):
-        return part
-    times = queue.source.times(source)
+        return part, []
+    times, distant = queue.source.times(source), []
     for shot in filter(reaches, sorted(shots, key=lambda shot: abs(shot.first - part.start))):
         following = [*times, inf][count_until(times, shot.last)]
         start, end = min(part.start, shot.first), max(part.end or inf, following)
         if min(end, source.upload.media.seconds) - start <= queue.limits.max_seconds:
             part = TimeRange(start, None if end == inf else end)
-    return part
+        elif not split_shots([shot], part)[0]:
+            distant.append(Loss(shot.first, "distant"))
+    return part, distant
 
 
 def _repeat(queue: JobQueue, job: ServedJob, part: TimeRange, shots: Sequence[MarkedShot]) -> None:
-    """For a job that cuts out a *part* afresh. It repeats the corrections in the part, and keeps the others."""
+    """For a job that cuts out a *part* afresh. It starts from the masks in the part, and keeps the others."""
     job.set_part(part.start, part.end)
     check_length(job, queue.limits.max_seconds)  # it validates the options, too
     inside, job.preview.outside = split_shots(shots, part)
-    if inside:
-        times = [own for own in queue.source.times(job) if part.start <= own + TOLERANCE < (part.end or inf)]
-        job.preview.corrections = [
-            (max(0, count_until(times, step.time) - 1), step) for shot in inside for step in shot.steps
-        ]
-        job.request = CorrectionRequest(repeats=True, kept_masks=[mask for shot in inside for mask in shot.kept])
-        job.progress.total = len(times)
+    if not inside:
+        return
+    times = [own for own in queue.source.times(job) if part.start <= own + TOLERANCE < (part.end or inf)]
+    # A correction shows later jobs that its shot is marked.
+    applied = [step for own in inside if own.masks for step in own.applied or [Correction(time=own.masks[0].time)]]
+    waiting = tuple(step for shot in inside for step in shot.waiting)
+    steps = [*applied, *(step for step, _ in waiting)]
+    job.preview.corrections = [(max(0, count_until(times, step.time) - 1), step) for step in steps]
+    job.preview.applied, job.preview.unfinished = len(applied), Unfinished(waiting=waiting)
+    job.request = CorrectionRequest(repeats=True, masks=[mask for shot in inside for mask in shot.masks])
+    job.progress.total = len(times)
 
 
 def _joined_part(source: ServedJob, part: TimeRange, max_seconds: float) -> TimeRange | None:

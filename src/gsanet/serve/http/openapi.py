@@ -84,6 +84,7 @@ class JobStatus(BaseModel):
     uncorrected: list[tuple[int, int]] = Field(
         description="First and last number of each run of frames that a running or stopped correction has not finished."
     )
+    not_repeated: list[str] = Field(description="Sentences that name the corrections that a new run could not keep.")
 
 
 class SourceTimes(BaseModel):

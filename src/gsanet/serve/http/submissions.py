@@ -5,6 +5,7 @@ from dataclasses import fields
 from math import inf
 from pathlib import Path
 
+from gsanet.preview.correct.losses import describe_losses
 from gsanet.preview.correct.unfinished import TOLERANCE
 from gsanet.preview.download.framing import rendered_indices
 from gsanet.preview.download.options import ONE_FRAME, ExportOptions, export_options
@@ -79,6 +80,7 @@ def submit_export(queue: JobQueue, source: ServedJob, job: ServedJob, form: Uplo
         job.warnings = [f"{name}: a stopped correction has not finished {count} of the frames: continue it"]
     if count := _count_missing(queue, source, export, form.options().keys()):
         job.warnings.append(f"{name}: the file lacks {count} frame(s) that are not cut out: widen the part")
+    job.warnings += [f"{name}: {sentence}" for sentence in describe_losses(preview.losses)]
     take_clip_and_model(job, source)
     link_or_copy(source.folder / PREVIEW, job.folder / PREVIEW)
     queue.submit(job)

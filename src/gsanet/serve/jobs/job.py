@@ -84,7 +84,7 @@ class ServedJob:
     """Size of each result file in bytes, by name."""
     preview: PreviewState = field(default_factory=PreviewState)
     """Empty in a job that writes result files."""
-    format: Literal[2] = 2
+    format: Literal[3] = 3
     """Of :data:`STATE`."""
 
     @classmethod
@@ -179,6 +179,8 @@ class ServedJob:
             preview.unfinished, parts = payload
             preview.applied = len(preview.corrections) - len(preview.unfinished.waiting)
             preview.parts.update(parts)
+        elif kind == "losses":
+            preview.losses += payload[0]
         elif kind == "done":
             warnings, self.notes, self.results = payload
             damage = tuple(line for line in warnings if is_damage(line.removeprefix(f"{self.upload.name}: ")))

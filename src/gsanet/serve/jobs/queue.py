@@ -12,6 +12,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
+from gsanet.preview.correct.losses import describe_losses
 from gsanet.preview.finished_frames import read_finished
 from gsanet.runtime.load import has_free_weights
 from gsanet.serve.http.openapi import JobProgress, JobStatus, ResultFile
@@ -202,6 +203,7 @@ class JobQueue:
                 removing=job.preview.removing,
                 corrections=job.corrections,
                 uncorrected=[(run[0], run[-1]) for run in job.preview.uncorrected],
+                not_repeated=describe_losses(job.preview.losses),
             )
 
     def stop(self, job: ServedJob) -> None:

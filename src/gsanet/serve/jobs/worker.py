@@ -13,6 +13,7 @@ from typing import Any
 
 from gsanet.preview.correct.corrections import JobCorrections
 from gsanet.preview.correct.drafts import Drafts
+from gsanet.preview.correct.new_run import segment_afresh
 from gsanet.preview.correct.request import DRAFTS, CorrectionRequest
 from gsanet.preview.frames import PREVIEW, PreviewFrame, copy_to_preview, write_frame, write_sound
 from gsanet.preview.missing_frames import MissingFrames, warn_of_frames
@@ -70,8 +71,8 @@ def run_jobs(pipe: Connection, run: Callable[[ServedJob], Messages]) -> None:
     """Run the jobs from *pipe*, each in its folder, until it closes.
 
     Before, the process sends ``ready``. During a job it sends ``("frames", done, total)``, ``("playback", fields)``,
-    ``("draft", index, frame)``, ``("unfinished", work, parts)`` and ``("view", frame)``. The last message is
-    ``("done", warnings, notes, {name of a result: bytes})`` or ``("failed", line)``.
+    ``("draft", index, frame)``, ``("unfinished", work, parts)``, ``("losses", losses)`` and ``("view", frame)``.
+    The last message is ``("done", warnings, notes, {name of a result: bytes})`` or ``("failed", line)``.
 
     Args:
         run: writes the results of a job and returns its warnings and notes.
@@ -165,9 +166,7 @@ def _corrected_frames(
     edges = job.edges(networks.devices.onnx)
     drafts = Drafts(preview.drafts, job.progress.total, edges, lambda index, view: pipe.send(("draft", index, view)))
     if request.repeats:
-        has_ids = segmenter.options.choice or segmenter.options.has_prompts
-        results = (segmenter if has_ids else segmenter.with_options(object="all")).stream(clip)
-        drafts.replace_all(results, lambda result: progress(result.index + 1, clip.length))
+        segment_afresh(segmenter, clip, request.masks, preview.corrections[: preview.applied], drafts, progress)
     corrections = JobCorrections(
         networks, clip, preview, request, drafts, lambda *work: pipe.send(("unfinished", *work))
     )
@@ -176,6 +175,7 @@ def _corrected_frames(
         corrections.segment_again(progress)
     else:
         progress(len(drafts.views), clip.length)
+    pipe.send(("losses", corrections.losses))
     warn_of_frames(clip, drafts.frames)
     yield from copy_to_preview(Path(DRAFTS), drafts.frames)
 
