@@ -6,9 +6,11 @@ from copy import deepcopy
 import numpy as np
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from hypothesis.extra.numpy import arrays
 
 from gsanet.migrations.job import migrate_corrected_masks, migrate_job
 from gsanet.migrations.project import migrate_project
+from gsanet.results.store.annotations import encode_rle
 from gsanet.serve.desktop.projects import Project
 from gsanet.serve.jobs.job import STATE, ServedJob
 
@@ -62,6 +64,35 @@ def test_an_old_job_opens_whole(tmp_path_factory, old):
 
 
 @st.composite
+def old_shots(draw):
+    """Of format 2: finished marks, perhaps a removal with its masks, and waiting marks. Each mark has another x."""
+    first, finished, waiting = draw(NUMBERS), draw(st.integers(0, 2)), draw(st.integers(0, 2))
+    marks = [{"time": first + 1, "hint": [[x, 0]]} for x in range(finished + waiting)]
+    masks = draw(st.lists(arrays(bool, (2, 3)), max_size=2))
+    kept = [{"time": first + number, "mask": encode_rle(mask)} for number, mask in enumerate(masks)]
+    steps = [*marks[:finished], *[{"time": first, "objects": [3]}] * bool(kept), *marks[finished:]]
+    return {"first": first, "last": first + 2, "steps": steps, "kept": kept}, masks, finished * bool(kept)
+
+
+@quick
+@given(case=old_shots())
+def test_the_kept_masks_of_an_old_job_are_chosen_and_its_other_marks_wait(tmp_path_factory, case):
+    (shot, masks, shown), folder = case, tmp_path_factory.getbasetemp()
+    request = {"task": "correct", "repeats": True, "kept_masks": shot["kept"]}
+    preview = {"corrections": [[0, step] for step in shot["steps"]], "outside": [shot]}
+    old = {"id": "a", "format": 2, "state": "running", "request": request, "preview": preview}
+    (folder / STATE).write_text(json.dumps(old))
+    job = ServedJob.load(folder)
+    (outside,), applied = job.preview.outside, job.corrections[: job.preview.applied]
+    assert outside.masks == tuple(job.request.masks) and outside.applied == tuple(applied)
+    assert outside.waiting == job.preview.unfinished.waiting
+    for chosen, mask in zip(outside.masks, masks, strict=True):
+        assert np.array_equal(chosen.decode((2, 3)).ids, mask) and bool(chosen.kept_ids) == mask.any()
+    xs = [[step.hint[0][0] for step in steps if step.hint] for steps in (applied, dict(outside.waiting))]
+    assert xs == [[*range(shown)], [*range(shown, len(shot["steps"]) - bool(masks))]]
+
+
+@st.composite
 def old_projects(draw):
     own = {"part": st.lists(NUMBERS, min_size=2, max_size=2), "edits": st.dictionaries(NAMES, NAMES, max_size=2)}
     steps = st.lists(st.fixed_dictionaries({"id": NAMES}, optional=own), min_size=1, max_size=3)
@@ -91,5 +122,5 @@ def test_a_migration_changes_neither_its_input_nor_a_current_file(case):
 @given(st.integers(0, 3), st.booleans())
 def test_each_corrected_mask_has_a_mend(count, has_mends):
     masks, mends = [np.ones((2, 3), np.uint16)] * count, [np.ones((2, 3), bool)] * count
-    _, *arrays = migrate_corrected_masks([np.arange(count), *masks, *mends * has_mends])
-    assert [bool(array.all()) for array in arrays] == [True] * count + [has_mends] * count
+    _, *migrated = migrate_corrected_masks([np.arange(count), *masks, *mends * has_mends])
+    assert [bool(array.all()) for array in migrated] == [True] * count + [has_mends] * count

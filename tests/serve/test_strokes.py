@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from PIL import Image
 from serve_client import post, wait_for_job
-from test_corrections import ADDED, SMALL, SQUARE, correct, queue, shown, source, submit  # noqa: F401 - fixtures
+from test_corrections import ADDED, SMALL, SQUARE, ClickNetwork, correct, queue, shown, source, submit  # noqa: F401 - fixtures
 
 from gsanet.preview.correct.request import MASKS
 from gsanet.preview.frames import decode_ids, read_mask
@@ -17,6 +17,7 @@ from gsanet.results.correct.corrected_masks import read_corrected
 from gsanet.results.correct.marks import corrected_ids
 from gsanet.results.correct.options import Correction, Mark, Stroke
 from gsanet.results.correct.strokes import paint
+from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.user_prompts import OTHER
@@ -108,6 +109,17 @@ def test_a_removed_object_takes_its_strokes_with_it(source, correct, removal):
     assert shown(correct(job, time=0.75, **removal)) == {SQUARE}
 
 
+@pytest.mark.parametrize("time", [0.25, 0.75], ids=["same frame", "other frame"])
+@pytest.mark.parametrize("click", [{"hint": [(70, 22)]}, {"marks": [{"points": [(70, 22)]}]}], ids=["hint", "marks"])
+def test_a_stroke_cuts_no_hole_into_a_thing_that_is_added_later(source, correct, monkeypatch, time, click):
+    bed = np.zeros(SIZE, np.float32)
+    bed[18:44, 62:90] = 1
+    monkeypatch.setattr(ClickNetwork, "detect", lambda *_: [Detection(bed, Kind.OTHER, 0.9, 0)])
+    erased = correct(source, time=0.25, marks=[stroke((52, 34), (80, 34), width=6, keep=False)])
+    ids = ids_of(correct(erased, time=time, whole=True, **click), 3)
+    assert (ids[32:36, 66:84] == 5).all() and not ids[33:35, 52:59].any()
+
+
 def test_a_thin_removed_part_is_followed_as_a_distractor(source, correct):
     """Otherwise, a shadow grows back."""
     job = correct(source, strokes=[stroke((30, 20.5), (70, 20.5), width=1, keep=False)])
@@ -142,7 +154,7 @@ def test_a_stroke_overrules_the_tracker_also_in_a_better_run(source, correct, mo
             yield result.copy_with(ids=ids, probability=(ids > 0).astype(np.float32))
 
     with_holes = correct(source, strokes=[stroke(SQUARE, keep=False)])
-    for module in ("results.correct.directions", "preview.correct.corrections"):
+    for module in ("results.correct.directions", "preview.correct.new_run"):
         monkeypatch.setattr(f"gsanet.{module}.follow_objects", with_hole)
     job = correct(with_holes, marks=[stroke(SQUARE, width=14)])
     assert shown(job) == shown(correct(job, quality="best")) == {SQUARE, SMALL}

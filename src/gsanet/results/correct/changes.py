@@ -116,9 +116,14 @@ class ClickedChanges:
         return cls(changes, [*(old_ids - new_ids)], np.union1d(before[moved], after[moved]).tolist())
 
     @property
+    def added(self) -> set[int]:
+        """IDs of the new objects."""
+        return {change.id for change in self.changes if change.id}
+
+    @property
     def has_whole_objects(self) -> bool:
         """Whether an object was added or removed."""
-        return bool(self.removed) or any(change.id for change in self.changes)
+        return bool(self.removed or self.added)
 
     def regions(
         self, old: Ids, new: Ids, mend: Mend | None = None, *, in_other_shot: bool = False

@@ -9,7 +9,7 @@ from gsanet.results.correct.marks import kept_objects
 from gsanet.results.correct.mends import Mends
 from gsanet.results.correct.options import Correction
 from gsanet.results.correct.store import FrameMaps, FrameStore
-from gsanet.segment.label_images import Ids, nearest_label
+from gsanet.segment.label_images import Ids, nearest_label, visible_ids
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.utils.masks import bounding_box, object_mask
 from gsanet.video.clip import Frame
@@ -61,6 +61,8 @@ class LocalCorrection:
         """The *stored* mask of a frame with the changes of the *followed* one. None if it stays as it is."""
         assert followed.ids is not None
         painted, is_marked = self._painted(followed.index), followed.index == self._marked
+        if painted is not None and not is_marked:  # strokes were not meant for an object that their frame lacked
+            painted = painted & ~np.isin(followed.ids, [*self._changes.added - {*visible_ids(_labels(stored))}])
         regions = self._regions(stored, followed, mends)
         size = max(regions[0].shape[:2], stored.probability.shape[:2], followed.low_res_probability.shape[:2])
         gained, lost = (resize_mask(region, size) for region in regions)

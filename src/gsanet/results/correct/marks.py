@@ -58,7 +58,7 @@ def _apply_in_order(frame: FrameFeatures, before: Ids, correction: Correction, e
         else:
             clicks = [*(click for click in clicks if mask[click.pixel(frame.size)] == click.on_object), _click(mark)]
             clicked = _after_last_click(frame, ids, clicks, correction)
-            painted = painted_pixels([*earlier, *correction.marks[:count]], frame.size)
+            painted = painted_pixels([*earlier, *correction.marks[:count]], frame.size) & ~_new_objects(clicked, ids)
             changed = np.where(painted | (mask == mark.keep), mask, clicked > 0)
             if correction.whole:  # a whole thing is an object, also where it touches another one
                 before = clicked
@@ -88,7 +88,13 @@ def _apply_together(
         return _painted_ids(_clicked_ids(frame, ids, clicks, correction), strokes, None)
     painted = _painted_ids(ids, strokes, correction.object)
     clicked = _clicked_ids(frame, painted, clicks, correction)
-    return np.where(painted_pixels([*earlier, *marks], frame.size), painted, clicked)
+    held = painted_pixels([*earlier, *marks], frame.size) & ~_new_objects(clicked, painted)
+    return np.where(held | painted_pixels(marks, frame.size), painted, clicked)
+
+
+def _new_objects(ids: Ids, before: Ids) -> Mask:
+    """The pixels (H,W) of the objects that clicks have added. Earlier strokes were not meant for them."""
+    return ~np.isin(ids, [0, *visible_ids(before)])
 
 
 def _painted_ids(ids: Ids, strokes: Sequence[Mark], id: int | None) -> Ids:
