@@ -28,6 +28,7 @@ from two_shots import (
     CUT,
     FPS,
     FRAMES,
+    FREE_SUBJECTS,
     HELD,
     HOLD,
     PROGRAM,
@@ -101,6 +102,8 @@ class Step:
     """The numbers of the shots in which the user has marked something."""
     painted: frozenset[str] = frozenset()
     """The boxes under a stroke. It stays in its frame, so the user does not mark the opposite in another one."""
+    is_free: bool = False
+    """Whether the job has the second model."""
 
     def with_boxes(self, shot, boxes):
         changed = tuple(frozenset(boxes) if own == shot else self.boxes[own] for own in range(len(SHOTS)))
@@ -116,6 +119,10 @@ def stroke(name, index):
     x, y = center(name, index)
     corners = [(x - 13, y - 13), (x + 13, y - 13), (x + 13, y + 13), (x - 13, y + 13), (x - 13, y - 13)]
     return {"points": corners, "width": 6, "fill": True}
+
+
+def thing_click(index, point):
+    return {"time": index / FPS, "hint": [point], "whole": True}
 
 
 when_idle = precondition(lambda self: self.job["state"] == "done")
@@ -185,6 +192,17 @@ class User(RuleBasedStateMachine):
         index = sorted(self.ids)[number % len(self.ids)]
         return index, int(index >= CUT), BOXES[index >= CUT][box]
 
+    def ids_of(self, shot, name):
+        """The IDs of a box in the last finished job."""
+        return {int(ids[center(name, index)[::-1]]) for index, ids in self.ids.items() if index in SHOTS[shot]} - {0}
+
+    def missing_things(self, index):
+        """The boxes of a frame that have a thumbnail with a plus sign, each with its point."""
+        things, shot = self.server.post(self.step.id, "things", time=index / FPS), int(index >= CUT)
+        points = (thing["point"] for thing in things)
+        named = {min(BOXES[shot], key=lambda name: abs(center(name, index)[0] - x)): (x, y) for x, y in points}
+        return {name: point for name, point in named.items() if name not in self.step.boxes[shot]}
+
     def unfinished(self):
         """The numbers of the frames that a stopped correction has not finished."""
         return {min(self.ids) + index for first, last in self.job["uncorrected"] for index in range(first, last + 1)}
@@ -203,8 +221,7 @@ class User(RuleBasedStateMachine):
     def remove(self, number, box):
         """Clicks the thumbnails of a box."""
         _, shot, name = self.pick(number, box)
-        ids = {int(ids[center(name, index)[::-1]]) for index, ids in self.ids.items() if index in SHOTS[shot]} - {0}
-        if ids and not self.unfinished():
+        if (ids := self.ids_of(shot, name)) and not self.unfinished():
             step = self.step.with_boxes(shot, self.step.boxes[shot] - {name})
             self.steps.append(replace(step, removed=tuple({*step.removed, *ids})))
 
@@ -218,6 +235,35 @@ class User(RuleBasedStateMachine):
         step = replace(step, painted=step.painted | {name}) if paints else step
         mark = stroke(name, index) if paints else {"points": [center(name, index)]}
         self.correct(step, hold, time=index / FPS, marks=[mark], object=0, replace=replaces)
+
+    @when_idle
+    @rule(number=numbers, hold=holds)
+    def add_thing(self, number, hold):
+        index, shot, _ = self.pick(number, 0)
+        if not self.unfinished() and (things := self.missing_things(index)):
+            name, point = things.popitem()
+            step = self.step.with_boxes(shot, self.step.boxes[shot] | {name})
+            self.correct(step, hold, **thing_click(index, point))
+
+    @when_idle
+    @rule(number=numbers, box=st.integers(0, 2), other=numbers)
+    def click_quickly(self, number, box, other):
+        """Adds a thing, and during that request removes a box and adds another thing.
+
+        The page gives the removal to the new job, whose objects keep their IDs. The second request waits for that job.
+        """
+        (index, shot, name), (later, later_shot, _) = self.pick(number, box), self.pick(other, 0)
+        if self.unfinished() or not (things := self.missing_things(index)):
+            return
+        later_things, ids = self.missing_things(later), self.ids_of(shot, name) - {*self.step.removed}
+        added, point = things.popitem()
+        self.correct(self.step.with_boxes(shot, self.step.boxes[shot] | {added}), None, **thing_click(index, point))
+        if ids:
+            self.steps.append(replace(self.step.with_boxes(shot, self.step.boxes[shot] - {name}), removed=tuple(ids)))
+        if later_things:
+            added, point = next(iter(later_things.items()))
+            step = self.step.with_boxes(later_shot, self.step.boxes[later_shot] | {added})
+            self.correct(step, None, **thing_click(later, point))
 
     @when_idle
     @rule(number=numbers, box=st.integers(0, 2), hold=holds)
@@ -238,6 +284,14 @@ class User(RuleBasedStateMachine):
     @rule(change=st.sampled_from([{"quality": "best"}, {"backdrop": "none"}]), hold=holds)
     def run_again(self, change, hold):
         self.correct(self.step, hold, **change, part=[*times(self.step.part).values()])
+
+    @precondition(lambda self: self.job["state"] == "done" and not self.step.is_free)
+    @rule(hold=holds)
+    def run_for_commercial_use(self, hold):
+        """Only the shots without marks get the subjects of the second model."""
+        step = self.step
+        boxes = tuple((step.boxes if shot in step.marked else FREE_SUBJECTS)[shot] for shot in range(len(SHOTS)))
+        self.correct(replace(step, boxes=boxes, is_free=True), hold, commercial=True, part=[*times(step.part).values()])
 
     @when_idle
     @rule(part=parts, hold=holds)
@@ -316,11 +370,12 @@ class User(RuleBasedStateMachine):
         warnings = " ".join(wait_for_job(self.server.client, export)["warnings"])
         masks = read_masks(self.server.get(export, "/results/masks.zip").content)
         missing, uncorrected = len(step.part) - len(ready), len(ready & unfinished)
-        assert masks.keys() == ready
+        assert masks.keys() == ready and self.job["not_repeated"] == []
+        assert self.job["commercial_use"] == step.is_free
         assert (f"lacks {missing} frame" in warnings) if missing else ("lacks" not in warnings)
         assert (f"not finished {uncorrected} of" in warnings) if uncorrected else ("not finished" not in warnings)
         for index, mask in masks.items():
-            if int(index >= CUT) not in step.marked:
+            if int(index >= CUT) not in step.marked and not step.is_free:
                 assert (mask != self.fresh[index]).sum() < 0.1 * self.fresh[index].sum(), f"frame {index}"
             if index not in unfinished:
                 assert boxes_in(mask, index) == step.boxes[index >= CUT], f"frame {index}"

@@ -6,6 +6,7 @@ As a script, this is the command line with these networks.
 import sys
 import time
 from contextlib import suppress
+from dataclasses import replace
 from fractions import Fraction
 from io import BytesIO
 from math import inf
@@ -20,6 +21,9 @@ from PIL import Image
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 import fake_networks
+from gsanet.runtime.interface import Prediction
+from gsanet.segment import result, segmenter
+from gsanet.segment.networks import load
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import ScoredMap
 from gsanet.serve.jobs import worker
@@ -35,8 +39,10 @@ COLORS = {
     "blue": (20, 20, 240), "yellow": (240, 240, 20), "pink": (240, 20, 240),
 }  # fmt: skip
 BOXES = ("red", "green", "cyan"), ("blue", "yellow", "pink")
-"""Of each shot, from left to right. The networks find the first two."""
+"""Of each shot, from left to right. The default model chooses the first two, and detects the third."""
 SUBJECTS = tuple(frozenset(boxes[:2]) for boxes in BOXES)
+FREE_SUBJECTS = tuple(frozenset(boxes[:1]) for boxes in BOXES)
+"""Of the model ``free``. It does not even detect the other boxes."""
 
 HOLD, HELD = "hold-after-frames", "job-is-held"
 """A job waits after the number of frames in the first file of the temporary folder, and creates the second one."""
@@ -77,15 +83,32 @@ def _pixels(image, names):
     return np.any([np.zeros(image.shape[:2], bool), *masks], axis=0)
 
 
-def _subjects(image):
-    return [np.float32(_pixels(image, [name])) for names in BOXES for name in names[:2]]
+def _boxes(image, shots):
+    """The map of each box of some *shots* that an *image* shows."""
+    maps = (np.float32(_pixels(image, [name])) for names in shots for name in sorted(names))
+    return [box for box in maps if box.mean() > 0.01]
+
+
+class ColorGSANet(fake_networks.FakeGSANet):
+    def __init__(self, is_free):
+        super().__init__()
+        self.config = replace(self.config, free_weights=is_free)
+        self._subjects = [name for names in (FREE_SUBJECTS if is_free else SUBJECTS) for name in names]
+
+    def __call__(self, inputs, references, slots=False):
+        return [Prediction(np.float32(_pixels(image.rgb, self._subjects)), {}) for image in inputs]
 
 
 class ColorTracker(fake_networks.FakeTracker):
     """Follows the colors in its memory."""
 
+    def __init__(self, is_free):
+        self._subjects = FREE_SUBJECTS if is_free else SUBJECTS
+        self._others = [] if is_free else [boxes[2:] for boxes in BOXES]
+
     def detect(self, frame):
-        return [Detection(box, Kind.PERSON, 1.0, 5) for box in _subjects(frame.image) if box.mean() > 0.01]
+        subjects = [Detection(box, Kind.PERSON, 1.0, 5) for box in _boxes(frame.image, self._subjects)]
+        return subjects + [Detection(box, Kind.OTHER, 0.9, -5) for box in _boxes(frame.image, self._others)]
 
     def remember(self, crop, mask):
         boxes = {name: _pixels(crop.rgb, [name]) for name in COLORS}
@@ -125,10 +148,11 @@ def _segment_with_hold(pipe, *arguments, segment=worker._segment):
 
 
 if __name__ in ("__main__", "__mp_main__"):  # worker processes import the script by the second name
-    fake_networks.FakeTracker = ColorTracker
-    fake_networks._central_region = lambda image: sum(_subjects(image))
     worker._segment = _segment_with_hold
     fake_networks.use_fake_networks(True)
+    segmenter.load_runtime = lambda model, *_: ColorGSANet(model == "free")
+    load.load_tracker = lambda *arguments: ColorTracker(arguments[-1] == "free")
+    result.open_matting = lambda *_: fake_networks.FakeMatting()
 if __name__ == "__main__":
     if sys.platform == "linux":
         fake_networks._fork_workers()
