@@ -90,6 +90,31 @@ def test_an_excluded_object_leaves_no_border():
     assert corrected[30:60, 20:50].all() and not corrected[:, 90:].any()
 
 
+@pytest.mark.parametrize("ids", [(1, 1), (1, 2)], ids=["one object", "two objects"])
+@pytest.mark.parametrize(("row", "child_stays"), [(75, True), (40, False)], ids=["shadow", "child"])
+def test_a_click_removes_the_smallest_thing_beside_another_subject(ids, row, child_stays):
+    parent, child, shadow, ball = (
+        np.s_[10:80, 10:60],
+        np.s_[30:70, 100:120],
+        np.s_[70:80, 90:130],
+        np.s_[35:45, 120:130],
+    )
+
+    class Seeing(ClickNetwork):
+        def detect(self, frame):
+            maps = np.zeros((2, *SIZE), np.float32)
+            maps[0][child] = maps[1][ball] = 1
+            return [Detection(maps[0], Kind.PERSON, 0.9, 0), Detection(maps[1], Kind.OTHER, 0.9, 0)]
+
+    before = np.zeros(SIZE, np.uint16)
+    before[parent] = ids[0]
+    before[child] = before[shadow] = before[ball] = ids[1]
+    frame = FrameFeatures(Seeing(), np.zeros((*SIZE, 3), np.uint8))
+    after = apply_clicks(frame, before, [Click(110, row, on_object=False)])
+    assert after[parent].all() and not after[row, 110]
+    assert (after[30:60, 100:120].all() and after[ball].all()) if child_stays else not after[:, 90:].any()
+
+
 def test_a_click_changes_only_the_region_that_it_is_in():
     class Filling(Network):
         def segment(self, crop, mask, clicks=(), memory=()):

@@ -15,6 +15,7 @@ from gsanet.utils.masks import THRESHOLD, iou_at_least, large_components, object
 from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Clip
 from gsanet.video.images.io import Mask
+from gsanet.video.resize import resize
 
 
 def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, replace: bool = False) -> Ids:
@@ -40,11 +41,9 @@ def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, rep
             click = _move_into(box & (ids > 0), click)
         click = click._replace(width=0, height=0)
         clicked = (ids > 0) & (ids == ids[click.pixel(ids.shape)])
-        if not click.on_object and clicked.any() and ids[~clicked].any():
-            found = _object_at(frame, [click._replace(on_object=True)])
-            if found[clicked].mean() > 0.5:  # it means all of the object
-                ids = np.where(clicked, np.uint16(0), ids)
-                continue
+        if not click.on_object and clicked.any() and ids[~clicked].any() and _means_all(frame, clicked, click):
+            ids = np.where(clicked, np.uint16(0), ids)
+            continue
         corrections.append(click)
     return np.where(correct_mask(frame, ids > 0, corrections), nearest_label(ids), np.uint16(0))
 
@@ -120,17 +119,37 @@ def _added_part(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> Ma
 
 
 def _removed_part(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> Mask:
-    """What the last of the *clicks* removes from the *mask* (H,W): a separate object, or a part of the object."""
+    """What the last of the *clicks* removes from the *mask* (H,W): the smallest thing that fits.
+
+    A separate component goes as a whole, unless the click is beside a thing in it, as on the shadow of a person.
+    """
     click, kept = clicks[-1], [other for other in clicks if other.on_object and mask[other.pixel(mask.shape)]]
     component = _components_at(mask, [click])
     if not iou_at_least(component, mask, SETTINGS.max_removed) and not _components_at(component, kept).any():
-        return component
+        if not _holds_other_thing(frame, component, click) or _means_all(frame, component, click):
+            return component
+        # Beside other objects, the network would drop this one as a whole.
+        mask, clicks = component, [other for other in clicks if not other.on_object]
     part = _changed_region(frame, mask, clicks)
     _, pieces = cv2.connectedComponents((component & ~part).view(np.uint8))
     areas = np.bincount(pieces[pieces > 0], minlength=1)
     is_leftover = areas < min(SETTINGS.leftover * np.count_nonzero(part), areas.max())
     is_leftover[[0, *(pieces[other.pixel(mask.shape)] for other in kept)]] = False
     return part | is_leftover[pieces]
+
+
+def _holds_other_thing(frame: FrameFeatures, region: Mask, click: Click) -> bool:
+    """Whether a *region* (H,W) has most of a thing that a *click* is not on. A person's belongings do not count."""
+    pixel = click.pixel(frame.size)
+    masks = [(own, object_mask(resize(own.probability, frame.size))) for own in frame.things if own.is_candidate]
+    is_on_living = any(thing.is_living and mask[pixel] for thing, mask in masks)
+    others = (mask for thing, mask in masks if not mask[pixel] and (thing.is_living or not is_on_living))
+    return any(2 * np.count_nonzero(mask & region) > np.count_nonzero(mask) for mask in others)
+
+
+def _means_all(frame: FrameFeatures, region: Mask, click: Click) -> bool:
+    """Whether the object at a *click* covers most of a *region* (H,W)."""
+    return bool(_object_at(frame, [click._replace(on_object=True)])[region].mean() > 0.5)
 
 
 def _changed_region(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> Mask:
