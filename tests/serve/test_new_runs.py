@@ -3,6 +3,7 @@
 # ruff: noqa: F811 - the tests take imported fixtures
 
 import json
+from fractions import Fraction
 
 import numpy as np
 import pytest
@@ -24,7 +25,9 @@ from test_corrections import (  # noqa: F401
 )
 from test_stopped_corrections import stop  # noqa: F401
 from test_strokes import ids_of, stroke
+from two_shots import ColorGSANet
 
+from fake_networks import FakeMatting
 from gsanet.preview.correct.chosen_masks import ChosenMask, kept_ids, prompt_indices
 from gsanet.preview.correct.losses import Loss, compare_masks, describe_losses
 from gsanet.preview.correct.marked_shots import MarkedShot, with_unused_ids
@@ -36,11 +39,18 @@ from gsanet.serve.http.submissions import submit_export
 from gsanet.serve.http.uploads import UploadForm
 from gsanet.serve.jobs.job import ServedJob
 from gsanet.serve.jobs.limits import RequestError
+from gsanet.video import VideoWriter
 
 pytestmark = pytest.mark.fake_networks
 
 quick = settings(max_examples=40, derandomize=True, deadline=None)
 each_way = pytest.mark.parametrize("way", [{"commercial": True}, {"quality": "best"}, {"backdrop": "none"}], ids=str)
+
+
+@pytest.fixture(autouse=True)
+def _fake_free_model(monkeypatch):
+    monkeypatch.setattr("gsanet.segment.segmenter.load_runtime", lambda model, *_: ColorGSANet(model == "free"))
+    monkeypatch.setattr("gsanet.segment.result.open_matting", lambda *_: FakeMatting())
 
 
 @pytest.fixture
@@ -79,6 +89,18 @@ def test_another_model_draws_each_outline_but_that_of_a_stroke(queue, source, co
     assert not queue.status(job).can_stop, "the frames of two models must not mix"
     ids = ids_of(correct(corrected, ServedJob.load(job.folder)), 3)
     assert queue.status(job).model == "free" and ids[30, 58:63].tolist() == [3, 3, 3, 0, 0] and ids[ADDED[::-1]]
+
+
+def test_a_new_backdrop_leaves_the_chosen_masks_but_not_a_stroke(source, correct):
+    image = np.full((64, 96, 3), (0, 200, 0), np.uint8)
+    image[20:40, 30:52] = image[48:62, 4:24] = 200, 40, 160
+    with VideoWriter(source.folder / source.clip, Fraction(12), crf=0) as writer:
+        for _ in range(12):
+            writer.write(image)
+    source.options["backdrop"] = "none"
+    job = correct(correct(source, time=0.25, marks=[stroke((60, 22), width=6)], removed=[4]), backdrop="#00c800")
+    assert shown(job) == {SQUARE} and ids_of(job, 3)[22, 60]
+    assert not any(ids_of(job, index)[35, 57] for index in range(12))
 
 
 def test_an_object_that_the_corrected_frame_lacks_stays(source, correct):

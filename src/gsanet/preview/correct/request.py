@@ -24,4 +24,6 @@ class CorrectionRequest:
     """Whether the job first cuts out its part afresh."""
     masks: list[ChosenMask] = field(default_factory=list)
     """For such a job: the objects of the marked shots."""
+    has_new_backdrop: bool = False
+    """Whether these masks were made with another value of the option ``backdrop``."""
     task: Literal["correct"] = "correct"

@@ -64,7 +64,7 @@ def submit_correction(queue: JobQueue, source: ServedJob, job: ServedJob, form: 
     if name or not (new or source.preview.corrections):
         part, shots = TimeRange(*options.part) if options.part else source.settings.span, _marked_shots(source, new)
         part, distant = _with_marked_shots(queue, source, part, shots)
-        _repeat(queue, job, part, shots)
+        _repeat(queue, job, part, shots, has_new_backdrop="backdrop" in changes)
         job.preview.losses = _carried_losses(source) + distant
     else:
         job.request = CorrectionRequest(options.keep_earlier, runs_again=bool(options.quality))
@@ -188,7 +188,9 @@ def _with_marked_shots(
     return part, distant
 
 
-def _repeat(queue: JobQueue, job: ServedJob, part: TimeRange, shots: Sequence[MarkedShot]) -> None:
+def _repeat(
+    queue: JobQueue, job: ServedJob, part: TimeRange, shots: Sequence[MarkedShot], *, has_new_backdrop: bool = False
+) -> None:
     """For a job that cuts out a *part* afresh. It starts from the masks in the part, and keeps the others."""
     job.set_part(part.start, part.end)
     check_length(job, queue.limits.max_seconds)  # it validates the options, too
@@ -202,7 +204,8 @@ def _repeat(queue: JobQueue, job: ServedJob, part: TimeRange, shots: Sequence[Ma
     steps = [*applied, *(step for step, _ in waiting)]
     job.preview.corrections = [(max(0, count_until(times, step.time) - 1), step) for step in steps]
     job.preview.applied, job.preview.unfinished = len(applied), Unfinished(waiting=waiting)
-    job.request = CorrectionRequest(repeats=True, masks=[mask for shot in inside for mask in shot.masks])
+    masks = [mask for shot in inside for mask in shot.masks]
+    job.request = CorrectionRequest(repeats=True, masks=masks, has_new_backdrop=has_new_backdrop)
     job.progress.total = len(times)
 
 

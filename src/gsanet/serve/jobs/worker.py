@@ -166,7 +166,7 @@ def _corrected_frames(
     edges = job.edges(networks.devices.onnx)
     drafts = Drafts(preview.drafts, job.progress.total, edges, lambda index, view: pipe.send(("draft", index, view)))
     if request.repeats:
-        segment_afresh(segmenter, clip, request.masks, preview.corrections[: preview.applied], drafts, progress)
+        segment_afresh(segmenter, clip, request, preview.corrections[: preview.applied], drafts, progress)
     corrections = JobCorrections(
         networks, clip, preview, request, drafts, lambda *work: pipe.send(("unfinished", *work))
     )
