@@ -126,7 +126,7 @@ def main() -> None:
     """Prints the scores of each frame, and their means for each aim."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("sets", nargs="*", choices=SETS)
-    tracker = Networks(Options(), "cpu").tracker
+    tracker = Networks(Options()).tracker
     for name in parser.parse_args().sets or SETS:
         scores = defaultdict(list)
         for scene in SETS[name]():

@@ -50,6 +50,7 @@ each_way = pytest.mark.parametrize("way", [{"commercial": True}, {"quality": "be
 @pytest.fixture(autouse=True)
 def _fake_free_model(monkeypatch):
     monkeypatch.setattr("gsanet.segment.segmenter.load_runtime", lambda model, *_: ColorGSANet(model == "free"))
+    monkeypatch.setattr("gsanet.segment.networks.load.load_propagation", lambda *_: None)
     monkeypatch.setattr("gsanet.segment.result.open_matting", lambda *_: FakeMatting())
 
 

@@ -28,6 +28,7 @@ from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import ScoredMap
 from gsanet.serve.jobs import worker
 from gsanet.video import VideoWriter
+from real_networks import LITE
 
 PROGRAM = [sys.executable, __file__]
 
@@ -151,7 +152,8 @@ if __name__ in ("__main__", "__mp_main__"):  # worker processes import the scrip
     worker._segment = _segment_with_hold
     fake_networks.use_fake_networks(True)
     segmenter.load_runtime = lambda model, *_: ColorGSANet(model == "free")
-    load.load_tracker = lambda *arguments: ColorTracker(arguments[-1] == "free")
+    load.load_tracker = lambda files, _: ColorTracker(files != LITE.tracker)
+    load.load_propagation = lambda *_: None
     result.open_matting = lambda *_: fake_networks.FakeMatting()
 if __name__ == "__main__":
     if sys.platform == "linux":
