@@ -18,7 +18,7 @@ NO_FILES = TrackerFiles(Path())
 class Network(DinoTracker):
     """Returns the expected mask."""
 
-    predict, remember_given = Tracker.predict, Tracker.remember_given
+    predict, remember_given, detect = Tracker.predict, Tracker.remember_given, Tracker.detect
 
     def __init__(self):
         super().__init__(None, SimpleNamespace(device="cpu"), NO_FILES)
