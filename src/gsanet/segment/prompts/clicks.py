@@ -128,7 +128,7 @@ def _removed_part(frame: FrameFeatures, mask: Mask, clicks: Sequence[Click]) -> 
     if not iou_at_least(component, mask, SETTINGS.max_removed) and not _components_at(component, kept).any():
         if not _holds_other_thing(frame, component, click) or _means_all(frame, component, click):
             return component
-        # Beside other objects, the network would drop this one as a whole.
+        # Rule "spared thing". Beside other objects, the network would drop this one as a whole.
         mask, clicks = component, [other for other in clicks if not other.on_object]
     part = _changed_region(frame, mask, clicks)
     _, pieces = cv2.connectedComponents((component & ~part).view(np.uint8))
