@@ -66,6 +66,10 @@ def test_a_smaller_subject_gets_a_larger_crop():
 
 
 def test_a_margin_centers_the_object_also_within_the_shapes_of_social_media():
-    assert crops((0, 120, 40, 80), margin=0.1, resolution="500x500") == [(-30, 110, 100, 100)]
-    assert crops((0, 0, 320, 8), margin=0.1) == [(-40, -1, 400, 10)]
-    assert crops((0, 0, 320, 8), margin=0.1, social=True) == [(-42.5, -34, 405, 76)]
+    assert crops((5, 115, 40, 80), margin=0.1, resolution="500x500") == [(-25, 105, 100, 100)]
+    assert crops((5, 5, 320, 8), margin=0.1) == [(-35, 4, 400, 10)]
+    assert crops((5, 5, 320, 8), margin=0.1, social=True) == [(-37.5, -29, 405, 76)]
+
+
+def test_a_centered_object_that_the_frame_cuts_off_stands_on_the_border():
+    assert crops((100, 110, 40, 90), margin=0.1, resolution="500x500") == [(70, 100, 100, 100)]

@@ -21,7 +21,8 @@ from gsanet.video.writers.video_writer import VideoWriter
 
 pytestmark = [pytest.mark.fake_networks, pytest.mark.usefixtures("known_masks")]
 
-BOXES = st.tuples(*[st.integers(1, 2000)] * 4)
+BOXES = st.tuples(*[st.integers(20, 1990)] * 2, *[st.integers(1, 1990)] * 2)
+"""Inside a frame of 4000x4000 pixels."""
 
 SHOP = {"resolution": "200x200", "margin": "10%"}
 
@@ -90,11 +91,29 @@ def test_a_margin_follows_a_drift_smoothly_and_each_shot_on_its_own():
     assert set(steady) == {(88, 31, 118, 118)}
 
 
-@pytest.mark.parametrize("box", [(100, 40, 40, 80), (0, 100, 40, 80), (280, 0, 40, 80)])
-def test_the_subject_is_centered_also_at_the_border_of_its_frame(box):
+@pytest.mark.parametrize(
+    ("box", "expected", "shows_cut"),
+    [
+        ((100, 40, 40, 80), (60, 20, 140, 180), False),
+        ((5, 5, 40, 80), (60, 20, 140, 180), False),
+        ((100, 100, 40, 80), (55, 20, 145, 200), False),
+        ((280, 0, 40, 80), (111, 0, 200, 178), False),
+        ((100, 0, 90, 180), (50, 0, 150, 200), False),
+        ((0, 90, 320, 90), (0, 144, 200, 200), False),
+        ((40, 0, 240, 180), (20, 80, 180, 200), True),
+    ],
+)
+def test_a_side_that_the_frame_cuts_off_lies_on_the_border_of_the_result(box, expected, shows_cut):
     frame, clip = rendered(box, **SHOP)
-    assert bounds(frame.cutout[..., 3] > 127) == pytest.approx((60, 20, 140, 180), abs=1)
-    assert any("cuts off the subject" in note for note in clip.notes) == (0 in box)
+    assert bounds(frame.cutout[..., 3] > 127) == pytest.approx(expected, abs=2)
+    assert any("cuts off the subject" in note for note in clip.notes) == shows_cut
+
+
+def test_only_a_shot_that_is_cut_off_in_most_frames_stands_on_the_border():
+    whole, standing = [(100, 50, 80, 200)], [(100, 160, 80, 200)]
+    frames, shots = [whole, whole, standing, standing, standing, [], whole], [0, 0, 0, 1, 1, 1, 1]
+    crops = centered_crops(frames, shots, (360, 640), Edits(margin=0.1), 1, 24)
+    assert [y + height == 360 for _, y, _, height in crops] == [shot == 1 for shot in shots]
 
 
 @pytest.mark.parametrize("edits", [{}, {"crop": True}, {"margin": 0.2}, {"scale": 0.5, "move": (0.1, 0)}])
@@ -134,7 +153,7 @@ def test_the_shadow_is_black_and_lies_under_the_subject():
 def test_the_shadow_is_in_the_matte_and_fades_within_a_crop():
     plain, shaded = (rendered((100, 40, 40, 80), shadow=shadow, **SHOP)[0] for shadow in (False, True))
     assert np.array_equal(shaded.alpha >> 8, shaded.cutout[..., 3]) and shaded.alpha[185, 100] > plain.alpha[185, 100]
-    cropped = rendered((100, 100, 80, 80), shadow=True, crop=True)[0].cutout[..., 3]
+    cropped = rendered((100, 99, 80, 80), shadow=True, crop=True)[0].cutout[..., 3]
     assert max(cropped[[0, -1]].max(), cropped[:, [0, -1]].max()) <= 1
 
 

@@ -31,6 +31,9 @@ _MARGIN = 0.04
 _STEADY_MARGIN = 0.02
 """Space around the masks in a steady crop, relative to the long side of the frame. Hair may reach this far."""
 
+_AT_BORDER = 0.003
+"""Largest gap between the border and a mask that it cuts off, relative to the long side of the frame."""
+
 _SMOOTHING, _ROUNDS = 0.1, 25
 """The path of the crop is smoothed in rounds, each with this standard deviation in seconds. It moves like a calm
 camera, and each round moves it back over the objects."""
@@ -124,7 +127,8 @@ def centered_crops(
 ) -> list[Box]:
     """The crop of each frame: the smallest that has the objects in its middle, and the margin of the *edits* around.
 
-    All crops have one size, so the objects keep theirs. They ignore the borders of the frame.
+    All crops have one size, so the objects keep theirs. They reach beyond the frame, except on a side where it cuts off
+    the objects in most frames of a shot. That side of the frame is the border of the crop.
 
     Args:
         frames: the boxes of the objects in each frame.
@@ -134,20 +138,36 @@ def centered_crops(
     bounds = np.array([_bounds(frame) for frame in frames])
     if np.isnan(bounds).all():
         bounds[:] = (0, 0, *size[::-1])
+    shots = [slice(0, len(frames))] if edits.crop else _shot_slices(shot_numbers)
     if edits.crop:
         path = np.tile(np.nanmin(bounds[:, :2], 0) + np.nanmax(bounds[:, 2:], 0), (len(frames), 1)) / 2
     else:
-        path = np.concatenate([_calm_path(bounds[shot], size, fps) for shot in _shot_slices(shot_numbers)])
+        path = np.concatenate([_calm_path(bounds[shot], size, fps) for shot in shots])
+    sides, low, high = np.array(size[::-1]), bounds[:, :2], bounds[:, 2:]
+    cut_low, cut_high = np.hsplit(np.concatenate([_cut_sides(bounds[shot], size) for shot in shots]), 2)
     reach = edits.reach + (edits.line_width(size) if edits.outline and not edits.outline_width else 0)
-    half = np.nanmax(np.maximum(path - bounds[:, :2], bounds[:, 2:] - path), 0) + reach
-    width, height = 2 * half / (1 - 2 * (edits.centering_margin or 0)) - 0.01  # rounding errors add no pixel
+    margin = edits.centering_margin or 0
+    needed = np.select(
+        [cut_low & cut_high, cut_low, cut_high],
+        [sides, (high + reach) / (1 - margin), (sides - low + reach) / (1 - margin)],
+        2 * (np.maximum(path - low, high - path) + reach) / (1 - 2 * margin),
+    )
+    width, height = np.nanmax(needed, 0) - 0.01  # rounding errors add no pixel
     if ratio is None:  # encoders prefer even sides
         columns, rows = 2 * ceil(width / 2), 2 * ceil(height / 2)
     else:  # the long side follows the short one, so that rounding changes the ratio least
         short = 2 * ceil(max(height, width / ratio) * min(1, ratio) / 2)
         columns, rows = round(short * max(1, ratio)), round(short / min(1, ratio))
-    corners = path - (columns / 2, rows / 2)
+    space = sides - (columns, rows)
+    between = space * (0.5, 1)  # a larger crop cannot end at both sides. The objects then stand at its bottom.
+    corners = np.select([cut_low & cut_high, cut_low, cut_high], [between, 0, space], path - (columns / 2, rows / 2))
     return [(x, y, columns, rows) for x, y in corners.round(2).tolist()]
+
+
+def _cut_sides(bounds: NDArray[np.float64], size: tuple[int, int]) -> NDArray[np.bool_]:
+    """For each frame of a shot with these *bounds* (T,4): the sides (T,4) that cut off its objects in most frames."""
+    touches = np.abs(bounds - (0, 0, *size[::-1])) <= _AT_BORDER * max(size)
+    return np.tile(2 * touches.sum(0) > np.isfinite(bounds[:, 0]).sum(), (len(bounds), 1))
 
 
 def _calm_path(bounds: NDArray[np.float64], size: tuple[int, int], fps: float) -> NDArray[np.float64]:
@@ -217,12 +237,12 @@ def moved(boxes: Iterable[Box], right: int, down: int) -> list[Box]:
 def choose_crop(frames: Sequence[Sequence[Box]], shot_numbers: Iterable[int], clip: Clip, edits: Edits) -> Crop | None:
     """The crop that the *edits* ask for, if any. *frames* has the boxes of the objects in each frame of the *clip*."""
     size, pixel_aspect = (clip.height, clip.width), float(clip.pixel_aspect)
-    if edits.margin is not None and (count := sum(_touches_border(boxes, size) for boxes in frames)):
-        where = f" in {count} of {len(frames)} frames" if len(frames) > 1 else ""
-        clip.add_note(f"the border of the frame cuts off the subject{where}, and the margin shows this edge")
     if edits.centering_margin is not None:
         ratio = edits.ratio and edits.ratio / pixel_aspect
         crops = centered_crops(frames, shot_numbers, size, edits, ratio, float(clip.fps))
+        if count := sum(_shows_cut(boxes, crop, size) for boxes, crop in zip(frames, crops, strict=True)):
+            where = f" in {count} of {len(frames)} frames" if len(frames) > 1 else ""
+            clip.add_note(f"the border of the frame cuts off the subject{where}, and the margin shows this edge")
         return crops[0] if edits.crop else crops
     if edits.crop:
         return steady_crop(frames, size, edits, pixel_aspect)
@@ -295,8 +315,11 @@ def _span(start: float, length: float, step: float, side: int) -> slice:
     return slice(first, max(first + 1, ceil(start + length + step)))
 
 
-def _touches_border(boxes: Sequence[Box], size: tuple[int, int]) -> bool:
-    return any(min(x, y, size[1] - x - width, size[0] - y - height) <= 0 for x, y, width, height in boxes)
+def _shows_cut(boxes: Sequence[Box], crop: Box, size: tuple[int, int]) -> bool:
+    """Whether a *crop* reaches beyond a side of the frame that cuts off the objects in the *boxes*."""
+    (x, y, width, height), frame = crop, np.array([0, 0, *size[::-1]])
+    beyond = ((x, y, x + width, y + height) - frame) * (-1, -1, 1, 1) > 1
+    return bool((beyond & (_bounds(boxes) == frame)).any())
 
 
 def _without_gaps(bounds: NDArray[np.float64], size: tuple[int, int]) -> NDArray[np.float64]:
