@@ -11,7 +11,7 @@ from films import gray_ramp, write_video
 from sounds import flashing
 
 from gsanet.utils.errors import GsanetError
-from gsanet.video import VideoFile
+from gsanet.video import VideoFile, VideoWriter
 from gsanet.video.open_clip import open_clip
 from gsanet.video.readers.decoder import VideoDecoder, promised_seconds
 
@@ -40,6 +40,18 @@ def test_a_truncated_file_gives_its_remaining_frames(tmp_path):
     assert len(list(with_end)) == len(frames) and with_end.warnings == clip.warnings
     later.whole.check_end()
     assert later.warnings == clip.warnings
+
+
+@pytest.mark.parametrize("packet", [0.5, 7.02, 8.02, 9.5])
+def test_the_length_lacks_a_frame_whose_packet_is_cut_off(tmp_path, packet):
+    path, noise = tmp_path / "cut.mp4", np.random.default_rng(0).integers(0, 255, (12, 64, 96, 3), np.uint8)
+    with VideoWriter(path, Fraction(25)) as writer:  # its index comes first
+        for frame in noise:
+            writer.write(frame)
+    with av.open(str(path)) as container:
+        last = [*container.demux()][int(packet) + 1]
+    path.write_bytes(path.read_bytes()[: last.pos + round(last.size * (packet % 1))])
+    assert VideoFile(path).times == pytest.approx([frame.time for frame in VideoFile(path)])
 
 
 def test_a_recording_without_index_has_a_message(tmp_path):

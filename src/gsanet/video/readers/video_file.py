@@ -296,13 +296,14 @@ class VideoFile(Clip):
         keys: list[int] = []
         last: int | None = None
         end = 0, 0  # start and end of the last frame
-        seekable = True
+        seekable, ends_in_packet = True, False
         with VideoDecoder(self._file) as decoder:
             is_frame = FrameCounter(decoder.stream, self._period)
             with suppress(av.FFmpegError):  # truncated: the packets so far are used
                 for packet in demux(decoder.container, decoder.stream):
                     stamp = packet.dts if packet.pts is None or self._in_stored_order else packet.pts
                     if is_frame(packet):
+                        ends_in_packet = packet.is_corrupt
                         # A frame without a timestamp shares the one of the previous frame.
                         frames.append(stamp if stamp is not None else frames[-1] if frames else -1)
                         end = max(end, (frames[-1], frames[-1] + (packet.duration or 0)))
@@ -315,7 +316,17 @@ class VideoFile(Clip):
         if seekable and self._first is not None and not self._in_stored_order:
             frames = [stamp for stamp in frames if stamp >= self._first]
         seekable = seekable and not self._in_stored_order and len(set(frames)) == len(frames)
+        if seekable and ends_in_packet and keys:
+            frames = self._decodable(frames, max(keys))
         return _Index(sorted(frames), sorted(keys), end[1], seekable)
+
+    def _decodable(self, stamps: list[int], last_key: int) -> list[int]:
+        """The timestamps of a truncated file without those of the frames that its incomplete last packet loses."""
+        with VideoDecoder(self._file) as decoder:
+            if not decoder.seek(last_key):
+                return stamps
+            decoded = {frame.pts for frame in decoder.frames()}
+        return [stamp for stamp in stamps if stamp < last_key or stamp in decoded]
 
     def _report(self, decoded: int, decoder: VideoDecoder) -> None:
         """Adds a warning after the last frame if the file is truncated or damaged."""
