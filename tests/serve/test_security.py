@@ -75,6 +75,7 @@ def test_token_in_header_address_or_form():
     for method, path, options in (
         ("GET", "/?token=a+token+that+is+long+enough&__theme=dark", {}),
         ("POST", "/", {"data": {"token": TOKEN}}),
+        ("POST", "/", {"data": {"token": " http://server.example/?token=a+token+that+is+long+enough#clip\n"}}),
     ):
         (after,) = send_requests((method, path, options | {"follow_redirects": True}))
         (login_answer,) = after.history

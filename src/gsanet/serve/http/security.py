@@ -25,6 +25,8 @@ _MAX_LOGIN_BYTES = 10_000
 _LOGIN_PAGE = Path(__file__).parents[1] / "static" / "login.html"
 """The form is sent to the URL of the page."""
 
+_WRONG_TOKEN = '<p class="wrong" role="alert">That is not the token. An address works only until gsanet ends.</p>'
+
 _STATIC = "/static/"
 """The scripts and images of the package. They need no token."""
 
@@ -125,14 +127,21 @@ class SecurityMiddleware:
         if request.method == "POST":
             content = b"".join([chunk async for chunk in body])
             token = parse_qs(content.decode("utf-8", "replace")).get("token", [""])[0]
+            token = token if self._is_token(token) else _pasted_token(token)
         if not (self._is_token(token) or self._is_authenticated(request)):
-            error = '<p class="wrong" role="alert">That is not the token.</p>' if token else ""
+            error = _WRONG_TOKEN if token else ""
             return HTMLResponse(_LOGIN_PAGE.read_text("utf-8").replace("<!-- error -->", error), 401)
         query = urlencode([(name, value) for name, value in request.query_params.multi_items() if name != "token"])
         secure = "; Secure" if request.scope["scheme"] == "https" else ""
         # Browsers send a strict cookie neither after a link in a web mail, nor after the redirect that follows it.
         cookie = f"{_COOKIE}={self._cookie}; Path={self._root}/; HttpOnly; SameSite=Lax{secure}"
         return RedirectResponse(self._root + (f"{path}?{query}" if query else path), 303, {"set-cookie": cookie})
+
+
+def _pasted_token(text: str) -> str:
+    """The token in a *text* that is the printed address of the server, or has spaces around it."""
+    query = text.strip().partition("#")[0].partition("?")[2]
+    return parse_qs(query).get("token", [text.strip()])[0]
 
 
 def check_origin(request: Request) -> None:
