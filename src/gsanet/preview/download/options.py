@@ -63,6 +63,11 @@ class ExportOptions(Edits, _Format):
     per_object: bool = False
     """Write one file for each object, into `objects.zip`."""
 
+    @property
+    def suffix(self) -> str:
+        """Of the file of a cut-out."""
+        return ".mov" if self.format == "prores" else f".{self.format}"
+
 
 def export_options(
     values: Mapping[str, Any], *, background_file: bool = False, behind: str | None = None

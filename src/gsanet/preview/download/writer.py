@@ -12,14 +12,14 @@ import numpy as np
 from gsanet.preview.download import social
 from gsanet.preview.download.framing import crops_around, rendered_indices
 from gsanet.preview.download.options import NO_CUTOUT, ExportOptions
+from gsanet.preview.download.plan import object_ids, rendered_size
 from gsanet.preview.download.request import ExportRequest
 from gsanet.preview.frames import SOUND, decode_mask, read_mask, write_sound
-from gsanet.preview.shots import ids_in, shot_ranges
+from gsanet.preview.shots import shot_ranges
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.correct.strokes import painted_in_frame
 from gsanet.results.render.background import open_background
 from gsanet.results.render.behind import open_behind
-from gsanet.results.render.framing import crop_size
 from gsanet.results.render.renderer import Renderer
 from gsanet.results.render.two_passes import MAX_OBJECTS, Progress, Results
 from gsanet.results.store.file_writer import Target, write_targets
@@ -73,8 +73,7 @@ class DownloadWriter:
 
     def _write_objects(self, export: ExportOptions, folder: Path, progress: Progress) -> None:
         """One file for each object."""
-        views = [self._request.views[index] for index in rendered_indices(self._request.views, export)]
-        ids = sorted(id for id in ids_in(views) if export.objects is None or id in export.objects)
+        ids = object_ids(self._request.views, export)
         if not 0 < len(ids) <= MAX_OBJECTS:
             raise GsanetError(f"per_object needs 1 to {MAX_OBJECTS} objects, and there are {len(ids)}: choose others")
 
@@ -92,17 +91,15 @@ class DownloadWriter:
 
     def _write_cutout(self, export: ExportOptions, stem: Path, progress: Progress) -> None:
         clip, views = self.clip, self._request.views
-        path = stem.with_suffix(".mov" if export.format == "prores" else f".{export.format}")
+        path = stem.with_suffix(export.suffix)
         crops = crops_around(
             views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps), Path()
         )
-        size, start, max_bytes = crop_size(crops, export), 0.0, (export.max_megabytes or inf) * 1e6
-        side, social_side = min(export.size or inf, max(size)), float(_MIN_SIDE)
+        size, start = rendered_size(crops, export, float(clip.pixel_aspect)), 0.0
+        max_bytes, social_side = (export.max_megabytes or inf) * 1e6, float(_MIN_SIDE)
         if export.social:
-            aspect = export.ratio or size[1] / size[0] * float(clip.pixel_aspect)
-            size = social.frame_size(size[0], aspect, export.size or inf)
-            side, start, end = max(size), views[0].time, views[-1].time + clip.last_duration
-            social_side = max(social.frame_size(size[0], aspect, 1))  # of the smallest frame within the limits
+            start, end = views[0].time, views[-1].time + clip.last_duration
+            social_side = max(social.frame_size(size[0], size[1] / size[0], 1))  # the smallest within the limits
             with_sound = TrimmedClip(clip, TimeRange())  # a copy, whose file has the converted sound
             with_sound.path = Path(SOUND) if write_sound(self._file, start, end) else None
 
@@ -130,7 +127,7 @@ class DownloadWriter:
                 write_targets(results, clip, [Target(file, None, renderer)], "composite", None, start=start)
             return path.stat().st_size
 
-        side, written = _shrink_until_it_fits(write, side, social_side, max_bytes)
+        side, written = _shrink_until_it_fits(write, max(size), social_side, max_bytes)
         if written > max_bytes:
             clip.add_warning(f"the smallest possible file has {written / 1e6:.3g} MB: choose a shorter part")
         elif export.social and side < social_side:

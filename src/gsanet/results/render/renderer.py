@@ -32,6 +32,8 @@ from gsanet.video.color.yuv import Pixels, YuvImage, as_rgb
 from gsanet.video.readers.source_colors import SourceColors, add_remainder
 from gsanet.video.writers.output_file import OutputFile
 
+GIF_LACKS_SHADOW = "a GIF has no soft transparency, so it lacks the shadow: choose a background"
+
 
 @dataclass(eq=False)
 class Renderer:
@@ -103,7 +105,7 @@ class RenderedFrame:
             return getattr(self, content)
         renderer, pixels = self._renderer, self._unconverted.pixels
         if self._edits.shadow and file.path.suffix.lower() == ".gif" and renderer.background is None:
-            renderer.clip.add_warning("a GIF has no soft transparency, so it lacks the shadow: choose a background")
+            renderer.clip.add_warning(GIF_LACKS_SHADOW)
         in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size) and not renderer.behind
         whole_alpha, layer = self._layer_of(pixels) if in_planes else self._rgb_layer
         image = layer.packed() if content == "cutout" else self._on_background(whole_alpha, layer)

@@ -5,10 +5,13 @@ from functools import partial
 from math import inf
 from typing import Any
 
+from pydantic import BaseModel, Field
+
 from gsanet.preview.correct.options import Corrections
 from gsanet.preview.correct.unfinished import TOLERANCE
 from gsanet.preview.download.framing import crops_around, rendered_indices
 from gsanet.preview.download.options import ONE_FRAME, ExportOptions
+from gsanet.preview.download.plan import file_sizes, known_warnings
 from gsanet.preview.frames import PreviewFrame
 from gsanet.preview.shot_things import shot_things
 from gsanet.preview.shots import ids_in
@@ -58,6 +61,24 @@ def export_crops(source: ServedJob, form: UploadForm) -> list[Box]:
         exported_frames(source, options), options, size, playback.pixel_aspect, playback.fps, source.folder
     )
     return [placed(crop, options) for crop in crops]
+
+
+class ExportPlan(BaseModel):
+    """What an export will be."""
+
+    sizes: list[tuple[int, int]] = Field(description="Width and height of each file. `max_megabytes` may reduce them.")
+    warnings: list[str] = Field(description="Those of its warnings that are known before it is rendered.")
+
+
+def export_plan(source: ServedJob, form: UploadForm) -> ExportPlan:
+    """The size and the losses of a download. Raises the errors of :func:`exported_frames`."""
+    options, playback = parse_config(ExportOptions, form.options()), source.preview.playback
+    options = options if options.per_object else with_kept_objects(options, source)
+    frames, size = exported_frames(source, options), (source.upload.media.height, source.upload.media.width)
+    return ExportPlan(
+        sizes=file_sizes(frames, options, size, playback, source.folder),
+        warnings=[f"{source.upload.name}: {warning}" for warning in known_warnings(frames, options, playback)],
+    )
 
 
 def with_kept_objects[Options: (ExportOptions, Correction, Corrections)](

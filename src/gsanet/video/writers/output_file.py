@@ -8,6 +8,7 @@ from pathlib import Path
 
 from gsanet.video.clip import Clip
 from gsanet.video.color.yuv import Pixels, YuvImage
+from gsanet.video.resize import limited_size
 from gsanet.video.writers.animation import AnimationWriter, GifWriter, WebpWriter
 from gsanet.video.writers.audio import AudioSource
 from gsanet.video.writers.formats import H264, MATROSKA_ALPHA, PRORES_4444, VP9_ALPHA, VideoFormat, exceeds_level_5_1
@@ -34,10 +35,26 @@ VIEWERS = {
 }
 """Suffixes of files whose alpha most players ignore."""
 
+VARYING_RATE = "its frame rate varies, and some video editors need a constant one: --fps 30"
+
 
 def is_transparent(suffix: str) -> bool:
     """Whether files with this suffix can be transparent."""
     return CLIP_FORMATS[suffix].alpha if suffix in CLIP_FORMATS else IMAGE_FORMATS[suffix] != "JPEG"
+
+
+def is_pause(seconds: float, fps: float) -> bool:
+    """Whether so much time between two frames makes the frame rate vary."""
+    return seconds > 1.5 / fps
+
+
+def stored_size(suffix: str, width: int, height: int, pixel_aspect: Fraction) -> tuple[int, int]:
+    """Width and height that a file with this *suffix* has for images of this size."""
+    format = CLIP_FORMATS.get(suffix)
+    if not isinstance(format, VideoFormat) or format.square:
+        width = max(1, round(width * pixel_aspect))
+    height, width = limited_size((height, width), format.largest if format else LARGEST[IMAGE_FORMATS[suffix]])
+    return format.encoded_size(width, height) if isinstance(format, VideoFormat) else (width, height)
 
 
 class OutputFile(AbstractContextManager["OutputFile"]):
@@ -93,8 +110,9 @@ class OutputFile(AbstractContextManager["OutputFile"]):
             self._writer = self._open(image.shape[1], image.shape[0])
         previous, self._time = self._time, time - self._start
         if self._fps is None:
-            if self.path.suffix == ".mov" and self._time - previous > 1.5 / self._clip.fps and not self._clip.files:
-                self._clip.add_warning("its frame rate varies, and some video editors need a constant one: --fps 30")
+            has_pause = is_pause(self._time - previous, float(self._clip.fps)) and not self._clip.files
+            if self.path.suffix == ".mov" and has_pause:
+                self._clip.add_warning(VARYING_RATE)
             self._writer.write(image, self._time)
         else:
             self._repeat(self._fps, self._time)

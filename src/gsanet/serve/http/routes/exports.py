@@ -13,7 +13,7 @@ from gsanet.serve.http.openapi import (
     JobStatus,
     options_form,
 )
-from gsanet.serve.http.preview_queries import export_crops
+from gsanet.serve.http.preview_queries import ExportPlan, export_crops, export_plan
 from gsanet.serve.http.routes.parameters import PreviewJob, Queue, receive_job, small_form
 
 _EXPORT_FORM = options_form(ExportOptions, {"format": "webm"}, background=FILE, behind=FILE)
@@ -29,6 +29,12 @@ async def submit_export(queue: Queue, job: PreviewJob, request: Request, respons
     """
     submit = partial(submissions.submit_export, queue, job)
     return await receive_job(queue, request, response, "export", submit)
+
+
+@router.post("/jobs/{id}/plan", openapi_extra=_EXPORT_FORM)
+async def get_plan(queue: Queue, job: PreviewJob, request: Request) -> ExportPlan:
+    """The size in pixels of an export with these options, and the warnings that are known before it is rendered."""
+    return await to_thread.run_sync(export_plan, job, await small_form(queue, request, job))
 
 
 @router.post("/jobs/{id}/crops", openapi_extra=_EXPORT_FORM)
