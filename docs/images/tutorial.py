@@ -137,7 +137,7 @@ def new_job(page: Page) -> Iterator[None]:
 
 
 def open_and_drop(page: Page) -> None:
-    """Steps 1 and 2. The tutorial is no paid work, so the switch stays off."""
+    """Steps 1 and 2. The tutorial is no paid work, and answers so."""
     screenshot(page, "open", label(page, "For commercial use"), label(page, "Quality"))
     files = page.evaluate_handle(
         """text => {
@@ -148,6 +148,7 @@ def open_and_drop(page: Page) -> None:
         b64encode(gsanet.sample_clip().read_bytes()).decode(),
     )
     page.dispatch_event("body", "drop", {"dataTransfer": files})
+    button(page, "No, non-commercial").click()
     image = page.get_by_role("img", name="Cut-out")
     image.wait_for()
     screenshot(page, "drop", image, page.get_by_role("progressbar"), button(page, "bunny.mp4"))

@@ -14,6 +14,7 @@ from two_shots import FPS, FRAMES, HOLD, PROGRAM, write_clip
 
 from fake_networks import WITH_FAKE_NETWORKS
 from gsanet import sample_clip
+from gsanet.serve.desktop.projects import PageSettings, write_settings
 from gsanet.video import VideoWriter
 from gsanet.video.open_clip import open_clip
 from gsanet.video.resize import limit_size
@@ -163,9 +164,16 @@ def open_two_shots(page, client, tmp_path):
 
 @pytest.fixture
 def start_app(tmp_path):
-    """Starts ``gsanet app`` with some arguments. Returns its process and its address with the token."""
+    """Starts ``gsanet app`` with some arguments. Returns its process and its address with the token.
 
-    def start(*arguments, browser="true"):
+    If *answered*, the user has answered the question about paid work before.
+    """
+
+    def start(*arguments, browser="true", answered=True):
+        root = tmp_path / "data" / "jobs"
+        if answered and not root.exists():
+            root.mkdir(0o700, parents=True)
+            write_settings(root, PageSettings(answered=True))
         environment = os.environ | {"GSANET_DATA": str(tmp_path / "data"), "BROWSER": browser}
         command = [*WITH_FAKE_NETWORKS, "app", *arguments]
         process = stack.enter_context(subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True))

@@ -43,17 +43,24 @@ def wait_until(page, condition, seconds=200):
 
 
 def drop(page, *files):
-    """Drop files on the page, as a file manager does."""
+    """Drop files on the page. The first time, answer that they are not for paid work."""
+    drop_on(page, "body", *files)
+    if page.evaluate("!JSON.parse(localStorage['gsanet.settings'] ?? '{}').answered"):
+        page.click("#paid-work [value=no]")
+
+
+def drop_on(page, selector, *files):
+    """Drop files on an element, as a file manager does."""
     page.set_input_files("#files", [])
     contents = [{"name": file.name, "data": b64encode(file.read_bytes()).decode()} for file in files]
-    page.evaluate(
-        """files => {
+    page.locator(selector).evaluate(
+        """(target, files) => {
             const data = new DataTransfer();
             for (const { name, data: text } of files) {
                 const type = name.endsWith('.mp4') ? 'video/mp4' : '';
                 data.items.add(new File([Uint8Array.from(atob(text), c => c.charCodeAt(0))], name, { type }));
             }
-            document.body.dispatchEvent(new DragEvent('drop', { dataTransfer: data, bubbles: true }));
+            target.dispatchEvent(new DragEvent('drop', { dataTransfer: data, bubbles: true }));
         }""",
         contents,
     )

@@ -9,7 +9,7 @@ import cv2
 import httpx
 import numpy as np
 import pytest
-from page_helpers import DONE, OVERVIEW_DRAWN, SAMPLE_START, colors, download, drop, open_sample, wait_until
+from page_helpers import DONE, OVERVIEW_DRAWN, SAMPLE_START, colors, download, drop, drop_on, open_sample, wait_until
 from PIL import Image
 
 from gsanet.video import VideoWriter
@@ -158,7 +158,7 @@ def test_a_photo_gives_a_png_and_text_an_error(page, tiny_frames, tmp_path):
     drop(page, photo)
     wait_until(page, DONE)
     drop(page, text)
-    notice = page.locator(".notice", has_text="<b>letter.txt: the upload is neither an image nor a video")
+    notice = page.locator(".notice", has_text="<b>letter.txt: the upload cannot be read as a video")
     notice.locator("button").click()
     assert not notice.is_visible()
     wait_until(page, DONE)
@@ -203,21 +203,31 @@ def test_a_clip_runs_again_with_the_best_quality(page, clip):
     wait_until(page, f"location.hash === '{first}' && {DONE}")
 
 
-def test_the_switch_for_commercial_use(page, clip):
+def test_the_line_beside_download_offers_a_run_for_commercial_use(page, clip):
     drop(page, clip)
-    wait_until(page, DONE)
-    first = page.url
-    assert not page.is_visible("#again-commercial")
-    page.click("#home")
-    page.check("#commercial")
-    page.goto(first)
-    page.reload()
-    page.click("#again-commercial")
+    page.locator("#contents", has_text="For non-commercial use only").wait_for()
+    page.click("#save #again-commercial")
     page.locator("#jobs li", has_text="Quality fast, for commercial use").wait_for()
-    page.wait_for_selector("#again-commercial", state="hidden")
-    with page.expect_response(lambda answer: answer.request.method == "POST" and answer.url.endswith("/jobs")) as sent:
-        drop(page, clip)
-    assert sent.value.json()["model"] == "free"
+    page.locator("#contents", has_text="Commercial use is allowed (MIT).").wait_for()
+    assert not page.is_visible("#again-commercial")
+
+
+def test_the_page_asks_about_paid_work_once_before_the_first_upload(page, clip):
+    def model_of_upload(action):
+        with page.expect_response(lambda answer: answer.url.endswith("/jobs")) as sent:
+            action()
+        return sent.value.json()["model"]
+
+    drop_on(page, "body", clip)
+    page.wait_for_selector("#paid-work")
+    assert page.locator("#jobs li").count() == 0
+    assert model_of_upload(lambda: page.click("#paid-work [value=yes]")) == "free"
+    page.reload()
+    page.click("#home")
+    assert model_of_upload(lambda: drop_on(page, "body", clip)) == "free"
+    page.click("#home")
+    page.uncheck("#commercial")
+    assert model_of_upload(lambda: drop_on(page, "body", clip)) != "free"
 
 
 def test_a_part_of_a_long_clip(page, tmp_path):

@@ -24,12 +24,6 @@ def things(page):
 
     listed = [thing("person", "cyan", 0), thing("animal", "pink", CUT)]
     page.route("**/things?time=*", lambda route: route.fulfill(json=listed))
-    page.route("**/corrections", as_click)
-
-
-def as_click(route):
-    """The fake detector finds only the subjects."""
-    route.continue_(post_data=route.request.post_data.replace('"whole":true', '"whole":false'))
 
 
 class SlowRequest:
@@ -42,7 +36,7 @@ class SlowRequest:
     def send(self):
         while not self._routes:
             self._page.wait_for_timeout(20)
-        self._routes[0].fallback()
+        self._routes[0].continue_()
 
 
 def test_clicks_during_a_request_follow_it_and_the_download_waits(page, things, open_two_shots):

@@ -125,8 +125,42 @@ def test_a_fresh_browser_opens_the_project_after_a_kill(start_app, browser, tiny
     page.close()
 
 
+def test_the_crop_follows_a_change_that_was_made_while_the_app_had_ended(start_app, browser, tiny_clip):
+    app, link = start_app(tiny_clip)
+    page = browser.new_context(reduced_motion="reduce").new_page()
+    page.set_default_timeout(120_000)
+    page.goto(link)
+    wait_until(page, DONE)
+    app.kill()
+    app.wait()
+    page.fill("#resolution", "100x100")
+    with page.expect_event("requestfailed", lambda request: request.url.endswith("/crops")):
+        page.press("#resolution", "Enter")
+    with page.context.new_page() as tab:
+        tab.goto(start_app()[1])
+    wait_until(page, "(({width, height}) => width === height)(document.querySelector('#canvas'))")
+    page.select_option("#format", "png")
+    page.locator("#contents", has_text="100 × 100 pixels").wait_for()
+    assert Image.open(download(page, "png").path()).size == (100, 100)
+    page.context.close()
+
+
+def test_a_clip_from_the_command_gets_the_question_about_paid_work_once(start_app, browser, tiny_clip):
+    _, link = start_app(tiny_clip, answered=False)
+    page = open_result(browser, link)
+    with page.expect_response("**/corrections") as answer, page.expect_response("**/settings"):
+        page.click("#paid-work [value=yes]")
+    assert answer.value.json()["commercial_use"]
+    page.close()
+    page = browser.new_page(reduced_motion="reduce")
+    page.goto(link := start_app(tiny_clip)[1])
+    page.wait_for_selector("#editor")
+    assert get(link, f"/v1/jobs/{httpx.URL(link).fragment}")["commercial_use"] and not page.is_visible("#paid-work")
+    page.close()
+
+
 def test_the_work_in_a_browser_of_revision_ec5dfeec_becomes_a_project(start_app, browser, tiny_clip):
-    _, link = start_app(tiny_clip)
+    _, link = start_app(tiny_clip, answered=False)
     address, key = link.partition("/?")[0], httpx.URL(link).fragment
     step = {"id": key, "removed": [], "clicks": [], "replaces": False}
     steps = [step, step | {"edits": {"grow": "3"}}]

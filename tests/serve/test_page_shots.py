@@ -1,7 +1,5 @@
 """The page with a clip of two shots: what each action keeps, and what the line beside Download says."""
 
-from io import BytesIO
-
 import av
 import numpy as np
 import pytest
@@ -21,7 +19,7 @@ from page_helpers import (
 )
 from PIL import Image
 from serve_client import write_square_clip
-from two_shots import CUT, write_clip
+from two_shots import CUT
 from two_shots_page import FIRST, downloaded, expected, mark, opens_another_job, place, remove, trim
 
 pytestmark = pytest.mark.process
@@ -103,7 +101,10 @@ def test_corrections_hold_in_wider_and_in_distant_parts(page, open_two_shots):
 
 def test_the_line_names_missing_and_empty_frames_and_the_license(page, open_two_shots, hold):
     open_two_shots(4)
-    assert page.inner_text("#contents") == "For non-commercial use only (CC BY-NC 4.0)."
+    assert (
+        page.inner_text("#faults") == ""
+        and page.inner_text("#file-license") == "For non-commercial use only (CC BY-NC 4.0)."
+    )
     hold(2)
     page.locator("#part-end").fill("13")
     page.locator("#progress-text", has_text="Frame 6 of 14").wait_for()
@@ -148,29 +149,18 @@ def test_a_clip_that_is_cut_off_says_so_after_a_correction_too(page, tmp_path):
             packet.stream = stream
             copy.mux(packet)
     with av.open(str(tmp_path / "cut.mp4")) as copy:
-        end = [packet.pos for packet in copy.demux()][8]
+        end = [packet.pos + packet.size // 8 for packet in copy.demux() if packet.size][8]
     (tmp_path / "cut.mp4").write_bytes((tmp_path / "cut.mp4").read_bytes()[:end])
     drop(page, tmp_path / "cut.mp4")
     wait_until(page, DONE)
     assert "cut off: 8 of 40 frames" in page.inner_text("#contents") and "--" not in page.inner_text("#notices")
+    assert page.get_attribute("#scrubber", "max") == "7"
     page.click("#correct")
     page.keyboard.press("b")
     drag(page, (0.1, 0.1), (0.3, 0.1))
     wait_until(page, ANSWERED)
     run(page, "#apply")
     assert "cut off: 8 of 40 frames" in page.inner_text("#contents")
-
-
-def test_each_failed_file_is_named_with_its_cause(page, tmp_path):
-    photo = BytesIO()
-    Image.effect_noise((200, 200), 60).save(photo, "JPEG")
-    (tmp_path / "half.jpg").write_bytes(photo.getvalue()[:4000])
-    for name in ("a.txt", "b.txt"):
-        (tmp_path / name).write_text("Dear Sir or Madam")
-    drop(page, write_clip(tmp_path / "two.mp4"), *(tmp_path / name for name in ("half.jpg", "a.txt", "b.txt")))
-    for text in ("a.txt: the upload is neither", "b.txt: the upload is neither", "half.jpg: "):
-        page.locator(".notice", has_text=text).wait_for()
-    assert "truncated" in page.locator("#jobs li", has_text="half.jpg").inner_text()
 
 
 def test_an_animated_background_moves_as_in_the_download(page, open_two_shots, tmp_path):
@@ -193,6 +183,8 @@ def test_defaults_follow_the_clip_and_its_title(page, open_two_shots, tmp_path):
     page.fill("#title-text", "Boxes")
     assert page.is_checked("[value=original]")
     page.check("#tint")
+    page.select_option("#format", "prores")
+    assert "With a title, the file is opaque" in page.inner_text("#faults")
     page.fill("#title-text", "")
     assert page.is_checked("[value=transparent]")
     with av.open(str(download(page, "prores").path())) as video:

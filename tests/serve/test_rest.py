@@ -305,7 +305,7 @@ def test_example_client(address, tiny_clip, tmp_path, monkeypatch, capsys):
     assert "done" in capsys.readouterr().out
     assert httpx.get(f"{address}/v1/health").json()["kept"] == kept_jobs, "it did not delete its job"
     monkeypatch.setattr(sys, "argv", ["client.py", address, str(EXAMPLE), str(tmp_path / "none")])
-    with pytest.raises(SystemExit, match="neither an image nor a video"):
+    with pytest.raises(SystemExit, match="cannot be read as a video"):
         runpy.run_path(str(EXAMPLE), run_name="__main__")
 
 

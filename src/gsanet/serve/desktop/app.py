@@ -171,7 +171,7 @@ def _upload(app: _Access, clip: Path, settings: PageSettings | None) -> str:
     """Sends a file as the page does, and returns the ID of its job. So no route needs to read the user's files."""
     boundary, name = secrets.token_hex(), shown_name(clip.name).replace('"', "%22")
     part = f"--{boundary}\r\nContent-Disposition: form-data; name="
-    options = settings.model_dump_json() if settings else "{}"
+    options = settings.job_options() if settings else "{}"
     head = f'{part}"options"\r\n\r\n{options}\r\n{part}"preview"\r\n\r\ntrue\r\n{part}"file"; filename="{name}"\r\n\r\n'
     with clip.open("rb") as file, closing(HTTPConnection(HOST, app.port)) as connection:
         body = chain([head.encode()], iter(partial(file.read, 1 << 20), b""), [f"\r\n--{boundary}--\r\n".encode()])

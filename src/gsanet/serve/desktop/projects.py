@@ -59,10 +59,16 @@ class Project(BaseModel):
 
 
 class PageSettings(BaseModel):
-    """Options of the job of each new clip."""
+    """The settings for new clips."""
 
     quality: Quality = DEFAULT_QUALITY
     commercial: bool = False
+    answered: bool = False
+    """Whether the user has chosen :attr:`commercial`. Until then, the page asks."""
+
+    def job_options(self) -> str:
+        """The options of the job of a new clip, as JSON."""
+        return self.model_dump_json(exclude={"answered"})
 
 
 def read_project(folder: Path) -> Project | None:

@@ -67,7 +67,6 @@ class Desktop:
             "bytes": folder_bytes(*(job.folder for job in self._own_jobs())),
             "folder": str(queue.root),
             "busy": any(not job.over and job.has_preview for job in queue.jobs()),
-            "free_weights": queue.free_weights,
             "settings": self._settings,
             "page_settings": read_settings(queue.root),
         }

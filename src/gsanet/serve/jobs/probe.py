@@ -124,7 +124,11 @@ def _probe_image(file: Path, allow_mjpeg: bool) -> MediaInfo | None:
                 "the upload is a HEIC photograph, and these need pillow-heif: save it as JPEG, or install gsanet "
                 "with the extra heif"
             ) from None
-        return None
+        if image_format is None:
+            return None
+        with suppress(GsanetError):  # FFmpeg reads some files that PIL cannot
+            return _probe_video(file)
+        raise
     if format not in _IMAGE_SUFFIXES or (format == "JPEG" and allow_mjpeg and VideoFile(file).length > 1):
         return None
     seconds = count / 10 if count > 1 else 0.0
@@ -132,19 +136,14 @@ def _probe_image(file: Path, allow_mjpeg: bool) -> MediaInfo | None:
 
 
 def _probe_video(file: Path) -> MediaInfo:
-    import av
-
-    from gsanet.video.readers.decoder import best_stream, promised_seconds
+    from gsanet.video.readers.decoder import best_stream, open_container, promised_seconds
     from gsanet.video.readers.video_file import VideoFile
 
     options = {"format_whitelist": ",".join(_VIDEO_SUFFIXES), "protocol_whitelist": "file"}
-    try:
-        with av.open(f"file:{file}", options=options) as container:
-            stream = best_stream(container, file)
-            names = container.format.name.split(",")
-            suffix = next((_VIDEO_SUFFIXES[name] for name in names if name in _VIDEO_SUFFIXES), "")
-            seconds = promised_seconds(stream)
-    except av.FFmpegError, OSError, UnicodeError, ValueError:
-        raise GsanetError("the upload is neither an image nor a video that can be read") from None
+    with open_container(file, options) as container:
+        stream = best_stream(container, file)
+        names = container.format.name.split(",")
+        suffix = next((_VIDEO_SUFFIXES[name] for name in names if name in _VIDEO_SUFFIXES), "")
+        seconds = promised_seconds(stream)
     clip = VideoFile(file)
     return MediaInfo(suffix, clip.width, clip.height, seconds or float(clip.length / clip.fps))

@@ -55,6 +55,7 @@ function form(options, files) {
 }
 
 export const getLimits = () => json('/v1/limits');
+export const getModel = () => json('/v1/model');
 export const getJob = id => json(`/v1/jobs/${id}`);
 export async function getJobs(ids) {
   const jobs = [];
@@ -62,6 +63,7 @@ export async function getJobs(ids) {
   return jobs;
 }
 export const getCrops = async (id, options) => (await query(`/v1/jobs/${id}/crops`, options)).json();
+export const getPlan = async (id, options) => (await query(`/v1/jobs/${id}/plan`, options)).json();
 export const getPreview = (id, after) => json(`/v1/jobs/${id}/preview?after=${after}`);
 export const getSource = id => json(`/v1/jobs/${id}/source`);
 export const getThings = async (id, time) => (await query(`/v1/jobs/${id}/things`, { time })).json();

@@ -26,13 +26,18 @@ addEventListener('click', event => { // the second click of a double click would
 }, true);
 
 const dragging = now => document.body.classList.toggle('dragging', now);
-addEventListener('dragenter', event => dragging(event.dataTransfer.types.includes('Files')));
+const isOnBackgrounds = ({ target }) => Boolean(target.closest?.('#backgrounds'));
+addEventListener('dragenter', event => {
+  dragging(event.dataTransfer.types.includes('Files'));
+  $('drop').textContent = isOnBackgrounds(event) ? 'Drop to use as background' : 'Drop to cut out';
+});
 addEventListener('dragleave', event => { if (!event.relatedTarget) dragging(false); }); // it has left the window
 addEventListener('dragover', event => event.preventDefault());
 addEventListener('drop', event => {
+  const dropped = event.dataTransfer.files;
   event.preventDefault();
   dragging(false);
-  open(event.dataTransfer.files);
+  if (isOnBackgrounds(event) && dropped.length) files.editor.look.choose(dropped[0]); else open(dropped);
 });
 addEventListener('paste', event => { if (event.clipboardData.files.length) open(event.clipboardData.files); });
 

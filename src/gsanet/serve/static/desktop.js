@@ -1,11 +1,12 @@
 // What the page has only in `gsanet app`: Quit, the projects on disk, and the space that they take.
 
-import { deleteClip, getApp, getBackground, login, putBackground, putSettings, quitApp, wait } from './api.js';
+import { isDone } from './actions.js';
+import { deleteClip, getApp, getBackground, login, putBackground, putSettings, quitApp, submitCorrection, wait } from './api.js';
 import { backgroundFiles } from './background_files.js';
 import { $, element, notice } from './page.js';
 import { addUnknownJobs, save, synchronize } from './projects.js';
-import { newClipOptions, showSettings } from './settings.js';
-import { changes, settings } from './store.js';
+import { askAboutPaidWork, pageSettings, takeSettings } from './settings.js';
+import { changes, clip, settings } from './store.js';
 
 const ENDED = 'gsanet has ended, and your work is kept. Start it again from its icon, or with the command "gsanet app". This page then continues.';
 
@@ -16,25 +17,31 @@ export async function connectDesktop(files) {
   const status = await getApp().catch(() => null);
   if (!status) return;
   login.showsForm = false; // the next start of the app opens a tab, whose login this page then uses
-  const saveSettings = () => putSettings(newClipOptions()).catch(() => {});
-  if (status.page_settings) showSettings(status.page_settings);
+  const saveSettings = () => putSettings(pageSettings()).catch(() => {});
+  if (status.page_settings) takeSettings(status.page_settings);
   else if (settings().quality) saveSettings(); // the app has none yet, and takes those of this browser
   for (const id of ['quality', 'commercial']) $(id).addEventListener('input', saveSettings);
   changes.addEventListener('clip', ({ detail: key }) => save(key));
   Object.assign(backgroundFiles, { get: getBackground, put: putBackground });
   await synchronize(status.changed);
+  const linked = location.hash.slice(1), isFromCommand = status.clips.some(({ key }) => key === linked) && !clip(linked);
   addUnknownJobs(status.clips);
+  if (isFromCommand) askForClip(files.editor, linked);
   files.noAnswer = ENDED; // a browser may stop the timers of a hidden tab, and the app then ends
   files.onDelete = key => deleteClip(key).then(getApp).then(showSpace).catch(() => {});
   $('place').textContent = 'computer';
-  if (status.free_weights) {
-    Object.assign($('commercial'), { checked: true, disabled: true });
-    $('license').textContent = 'gsanet was started with the model free, which allows commercial use.';
-  }
   $('quit').hidden = false;
   $('quit').onclick = () => quit(files).catch(error => notice('server', error.message));
   showSpace(status);
   poll(files.editor);
+}
+
+/** `gsanet app FILE` starts its clip before the page can ask about paid work. For such work, the clip then runs again. */
+async function askForClip(editor, key) {
+  const wasPaid = $('commercial').checked;
+  await askAboutPaidWork();
+  if (wasPaid || !$('commercial').checked || $('commercial').disabled) return;
+  editor.actions.submit((id, removed) => submitCorrection(id, { commercial: true, removed }), { key, isReady: isDone });
 }
 
 async function poll(editor) {

@@ -1,7 +1,8 @@
 // Downloads, named by what they are for. The server renders each file with the look that the page shows.
 
-import { deleteJob, finished, getCrops, serverUrl, submitExport } from './api.js';
+import { deleteJob, finished, getCrops, getPlan, serverUrl, submitExport } from './api.js';
 import { drawContents } from './contents.js';
+import { LatestAnswer } from './latest_answer.js';
 import { $, element, notice, pageText, warningsOf } from './page.js';
 import { titleFile } from './title.js';
 
@@ -9,6 +10,11 @@ const WHITE = '#ffffff';
 const SHORT = 15; // seconds; longer animations are huge
 const REFRAMING = ['aspect', 'resolution', 'social', 'crop']; // options that crop the frames. So does each margin, also 0.
 const OF_CROPS = ['format', 'margin', 'shadow', 'grow', 'feather', 'outline', 'outline_width', 'start', 'end', 'objects']; // these change the crops
+
+const OF_PLAN = [...REFRAMING, ...OF_CROPS, 'background', 'size', 'per_object'];
+const SINGLE_FRAME = ['png', 'jpg'];
+
+const pick = (options, names) => Object.fromEntries(names.map(name => [name, options[name]]));
 
 const SAFARI = /Mac|iPhone|iPad/.test(navigator.platform); // plays WebM without its transparency
 
@@ -26,10 +32,17 @@ export class Downloads {
     this.editor = editor;
     this.running = new Map(); // ID of a job -> progress of its download
     this.exports = new Set(); // IDs of the jobs that render them
-    this.chosen = {}; // kind of upload -> kind of file
+    this.chosen = {}; // key of a clip, or kind of upload -> kind of file
+    const showError = error => notice('download', `The crop cannot be shown: ${error.message}`);
+    this.crops = new LatestAnswer((id, options) => getCrops(id, options).catch(showError), before => {
+      if (before || this.crops.value) editor.player.redraw();
+      this.draw();
+    });
+    this.plan = new LatestAnswer((id, options) => getPlan(id, options).catch(() => {}), () => this.draw()); // the crops have the same error
     addEventListener('beforeunload', event => { if (this.exports.size) event.preventDefault(); });
     $('format').onchange = () => {
-      this.chosen[editor.job?.media] = $('format').value;
+      this.chosen[editor.history.key] = $('format').value;
+      if (!this.#isSingleFrame) this.chosen[editor.job?.media] = $('format').value; // a still is an exception
       notice('download');
       this.draw();
     };
@@ -42,26 +55,29 @@ export class Downloads {
     if (!job) return this.drawContents();
     const short = preview.time(Math.min(last, preview.length - 1)) - preview.time(first) <= SHORT;
     for (const option of $('format').options) {
-      option.hidden = job.media === 'image' && !['png', 'jpg', 'masks', 'coco'].includes(option.value);
+      option.hidden = job.media === 'image' && ![...SINGLE_FRAME, 'masks', 'coco'].includes(option.value);
       option.disabled = option.hidden || (!short && ['gif', 'webp'].includes(option.value));
     }
     const transparent = compositor.look.background === 'transparent';
-    $('format').value = this.chosen[job.media];
+    $('format').value = this.chosen[this.editor.history.key] ?? this.chosen[job.media];
     if (!$('format').selectedOptions[0] || $('format').selectedOptions[0].disabled) $('format').value = usual(job, transparent, short);
     $('per-object').parentElement.hidden = !this.#canSplit;
     $('download').disabled = this.running.has(job.id) || job.state !== 'done';
     const text = this.#options().background === WHITE && transparent ? 'Download on white' : 'Download';
     $('download').textContent = this.running.get(job.id) ?? text;
     this.drawContents();
-    this.#loadCrops();
+    this.crops.update(job.id, this.#cropOptions);
+    this.plan.update(job.id, this.#planOptions);
   }
 
-  /** Says what the chosen kind of file will lack. */
+  /** Says what the chosen kind of file will be, and what it will lack. */
   drawContents() {
-    const { job, player, preview } = this.editor, shown = player.offset + player.index;
+    const { job, player, preview, compositor, look } = this.editor, shown = player.offset + player.index;
     const part = this.#isSingleFrame ? [shown, shown] : player.chosen;
-    const state = JSON.stringify([job?.id, job?.state, part, preview?.length, this.editor.history.step.removed, $('downloads').hidden]);
-    if (state !== this.described) drawContents(this.editor, part); // a playing clip calls this for each frame
+    const file = job && $('format').value ? { part, options: this.#options(), isCutout: this.#isCutout, ...this.plan.of(job.id) } : undefined;
+    const shows = file && [job.id, job.state, preview.length, [...compositor.removed], compositor.edits.title, look.followsTitle];
+    const state = JSON.stringify([file, shows, $('downloads').hidden, $('continue').hidden]);
+    if (state !== this.described) drawContents(this.editor, file); // a playing clip calls this for each frame
     this.described = state;
   }
 
@@ -72,7 +88,7 @@ export class Downloads {
     return Promise.allSettled(ids.map(deleteJob));
   }
 
-  get #isSingleFrame() { return ['png', 'jpg'].includes($('format').value); }
+  get #isSingleFrame() { return SINGLE_FRAME.includes($('format').value); }
 
   /** Whether the chosen kind of file shows the cut-out, and not its masks. */
   get #isCutout() { return !['masks', 'coco'].includes($('format').value); }
@@ -85,8 +101,8 @@ export class Downloads {
 
   /** The part of a frame that the download shows: x, y, width and height as fractions of the frame. Undefined for all of it. */
   cropAt(index) {
-    const { job, player: { part: [first] } } = this.editor, { crops } = this;
-    if (!crops || !job || JSON.parse(this.request)[0] !== job.id) return undefined;
+    const { job, player: { part: [first] } } = this.editor, crops = job && this.crops.of(job.id);
+    if (!crops) return undefined;
     return crops[Math.max(0, Math.min(crops.length - 1, index - first))].map((pixels, i) => pixels / (i % 2 ? job.height : job.width));
   }
 
@@ -95,22 +111,17 @@ export class Downloads {
     const { job, compositor: { look } } = this.editor, options = this.#options();
     if (job.state !== 'done' || !(REFRAMING.some(name => options[name]) || options.margin !== undefined)) return null;
     return {
-      ...Object.fromEntries([...REFRAMING, ...OF_CROPS].map(name => [name, options[name]])),
+      ...pick(options, [...REFRAMING, ...OF_CROPS]),
       background: look.background === 'file' ? 'file' : undefined, // the subject stands at its bottom
       at: options.at === undefined ? undefined : options.start, // each time gives the crops of all frames
     };
   }
 
-  /** Asks the server for the crops of the chosen kind of file, one request at a time. */
-  async #loadCrops() {
-    const { job, player } = this.editor, options = this.#cropOptions;
-    const request = JSON.stringify([job.id, options]);
-    if (request === this.request || this.loading) return;
-    this.loading = true;
-    const crops = options && await getCrops(job.id, options).catch(error => notice('download', `The crop cannot be shown: ${error.message}`));
-    if (crops || this.crops) player.redraw();
-    Object.assign(this, { request, crops, loading: false });
-    this.draw();
+  /** The options of the export that decide its size and its warnings; null without a finished job. */
+  get #planOptions() {
+    if (this.editor.job.state !== 'done') return null;
+    const options = this.#options();
+    return { ...pick(options, OF_PLAN), background: options.background ?? 'file', at: options.at === undefined ? undefined : options.start };
   }
 
   /** Options of the export, for what the page shows now. */
@@ -154,6 +165,7 @@ export class Downloads {
     show('Preparing');
     notice('download');
     try {
+      const known = this.plan.of(job.id)?.warnings ?? []; // the line beside Download names these
       const options = this.#options(), files = await Promise.all([editor.look.file(this.#isSingleFrame), this.#titleFile()]);
       submitted = await submitExport(job.id, options, ...files);
       this.exports.add(submitted.id);
@@ -161,7 +173,7 @@ export class Downloads {
         if (total) show(`Preparing, ${Math.round(100 * frames / total)} %`);
       });
       this.exports.delete(submitted.id);
-      notice('download', warningsOf(done, job.warnings));
+      notice('download', warningsOf(done, [...job.warnings, ...known]));
       element('a', { href: serverUrl(done.results[0].url), download: '' }).click();
     } catch (error) {
       if (!submitted || this.exports.delete(submitted.id)) notice('download', `The download failed: ${pageText(error.message)}`);

@@ -128,7 +128,10 @@ export class Editor {
     const click = this.history.step.clicks.at(-1);
     if (click && preview.length) this.player.seek(preview.indexAt(click.time));
     if (!preview.length && !this.replaces) $('editor').style.setProperty('--aspect', job.width / job.height);
-    if (job.state === 'failed') notice('job', `${job.name}: ${causeOf(job)}`);
+    if (job.state === 'failed') {
+      notice('job', `${job.name}: ${causeOf(job)}`);
+      this.actions.cancel(); // they would wait for its masks
+    }
     if (job.state === 'done') notice('job', warningsOf(job, job.damage)); // the line beside Download names these
     this.draw();
   }
@@ -179,9 +182,9 @@ export class Editor {
     $('timeline').inert = $('transport').inert = !this.source;
     $('work').style.visibility = this.source ? '' : 'hidden';
     $('corrections').inert = $('backdrop-choice').inert = job?.state !== 'done';
-    for (const part of ['timeline', 'work', 'previous', 'play', 'next', 'overview-toggle', 'position']) $(part).hidden = isImage;
+    for (const part of ['timeline', 'part-text', 'previous', 'play', 'next', 'overview-toggle', 'position']) $(part).hidden = isImage;
+    $('work').hidden = isImage && job?.state !== 'stopped'; // it has Continue
     $('again').hidden = job?.options.quality === 'best' || (isImage && job?.corrections.length > 0); // its only mask would stay
-    $('again-commercial').hidden = !job || job.model === 'free' || !$('commercial').checked;
     const backdrop = job?.options.backdrop ?? 'auto', isColor = backdrop.startsWith('#');
     if (!isSending) $('backdrop').value = isColor ? 'named' : backdrop;
     if (isColor && !isSending) $('backdrop-color').value = backdrop;

@@ -118,7 +118,7 @@ export class Edits {
     $('margin-style').hidden = !$('center').checked;
     $('aspects').disabled = Boolean(this.resolution); // it has a shape of its own
     $('reset').disabled = OF_SUBJECT.every(id => $(id).value === $(id).defaultValue) && !BOXES.some(id => $(id).checked);
-    $('title-style').hidden = !this.title.value;
+    $('title-style').hidden = $('title-color').hidden = !this.title.value;
     compositor.edits = { ...this.options, title: this.title.value };
     things.point();
     compositor.draw();

@@ -3,7 +3,7 @@
 import { deleteJob, getJobs, getLimits, stopJob, submitClip, wait } from './api.js';
 import { backgroundFiles } from './background_files.js';
 import { $, addsFrames, causeOf, clearNotices, duration, element, isOver, notice, pageText, progressText } from './page.js';
-import { newClipOptions } from './settings.js';
+import { askAboutPaidWork, newClipOptions } from './settings.js';
 import { change, clip, clipOfJob, clips, forget, jobsOf, remember } from './store.js';
 
 export const SAMPLE = 'sample'; // ID of its result on the server
@@ -14,6 +14,7 @@ const UNDO_SECONDS = 60; // for which a deleted clip can be brought back
 export class Files {
   constructor() {
     this.uploads = []; // {file, sent, abort}, newest first
+    this.rejected = []; // uploads with the `error` of the server, newest first
     this.lastUpload = Promise.resolve();
     this.statuses = new Map(); // of jobs, by ID
     this.noAnswer = 'The server does not answer. Trying again.';
@@ -26,7 +27,9 @@ export class Files {
   get shownUpload() { return this.editor.id ? undefined : this.uploads.find(({ file }) => file === this.editor.original); }
 
   /** Uploads files. The first one is opened as soon as the server has it. */
-  add(files) {
+  async add(files) {
+    if (!files.length) return;
+    await askAboutPaidWork();
     clearNotices();
     files.forEach((file, i) => {
       const upload = { file, sent: 0, abort: new AbortController() };
@@ -34,7 +37,7 @@ export class Files {
       this.uploads.unshift(upload);
       this.lastUpload = this.lastUpload.then(() => this.#upload(upload, i === 0));
     });
-    if (files.length) this.editor.open(null, files[0]);
+    this.editor.open(null, files[0]);
     this.#draw();
   }
 
@@ -49,9 +52,15 @@ export class Files {
       this.statuses.set(job.id, job);
       if (open || $('editor').hidden) this.open(job.id, file);
     } catch (error) {
-      if (!signal.aborted) notice(upload, `${file.name}: ${pageText(error.message)}`);
+      if (!signal.aborted) this.#reject(upload, pageText(error.message));
     }
     this.#end(upload);
+  }
+
+  /** Keeps the row of an upload that the server has not accepted. */
+  #reject(upload, error) {
+    this.rejected.unshift(Object.assign(upload, { error }));
+    notice(upload, `${upload.file.name}: ${error}`);
   }
 
   /** Sends a file until the server has room. */
@@ -77,6 +86,7 @@ export class Files {
   #end(upload) {
     const wasShown = upload === this.shownUpload;
     this.uploads = this.uploads.filter(other => other !== upload);
+    if (upload.abort.signal.aborted) this.rejected = this.rejected.filter(other => other !== upload);
     if (wasShown) this.#openAddress(); // it was not accepted
     this.#draw();
   }
@@ -209,6 +219,7 @@ export class Files {
   #draw() {
     const rows = [
       ...this.uploads.map(upload => this.#row(upload, upload.file.name, upload.sent ? `Uploading, ${Math.round(100 * upload.sent)} %` : 'Waiting')),
+      ...this.rejected.map(upload => this.#row(upload, upload.file.name, `Not opened: ${upload.error}`)),
       ...listed().map(({ key, name, steps, at, deleted }) => {
         const job = this.statuses.get(steps[at].id);
         return this.#row(key, job?.name || name, deleted ? 'Deleted' : describe(job), Boolean(deleted));

@@ -26,7 +26,7 @@ export class Look {
     $('background-file').onclick = event => { event.target.value = ''; }; // another clip may get the same file
     $('background-file').oncancel = () => this.show();
     $('background-file').onchange = event => {
-      if (event.target.files.length) this.#choose(event.target.files[0]);
+      if (event.target.files.length) this.choose(event.target.files[0]);
     };
   }
 
@@ -44,6 +44,9 @@ export class Look {
     if (!media || this.scene || this.compositor.look.background !== 'file') return;
     media.show(...playhead, () => { if (media === this.own?.media && !this.scene) this.compositor.showBackdrop(media.source); });
   }
+
+  /** Whether the background is the clip only because of a title. */
+  get followsTitle() { return !this.#stored.background && this.#default === 'original'; }
 
   /** Until the person chooses a background, it follows the title. */
   showDefault() {
@@ -112,7 +115,7 @@ export class Look {
   }
 
   /** Stores a file with the open clip, and shows it. */
-  async #choose(file) {
+  async choose(file) {
     const { key } = this.history, { name, type } = file, id = Date.now();
     const media = await openBackground(file, type).catch(() => null);
     try {

@@ -22,6 +22,7 @@ const PAGE_TEXTS = [
   [/(no backdrop of the color \S+ found).*/, '$1: pick another color, or set Backdrop to Automatic'],
   [/(its frame rate varies.*):.*/, '$1: "Instagram, TikTok: MP4" has one'],
   [/choose a part with the options start and end/, 'choose a shorter part with the handles'],
+  [/(for commercial use), upload it again/, '$1, click "Run again for commercial use"'],
   [/per_object/, '"One file per object"'],
   [/(: |; |, | \()[^:;(]*--[a-z][^:;]*$/, ''],
 ];

@@ -47,7 +47,10 @@ export function showSourceFrame(id, time) {
     if (wanted && image.complete && image.getAttribute('src') !== wanted) image.src = wanted;
   };
   wanted = serverUrl(`/v1/jobs/${id}/source/frame?time=${time}`);
-  image.onload = image.onerror = load;
+  image.onload = image.onerror = ({ type }) => {
+    image.hidden = type === 'error';
+    load();
+  };
   load();
   $('source').hidden = false;
 }

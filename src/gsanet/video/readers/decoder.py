@@ -179,14 +179,14 @@ class VideoDecoder(AbstractContextManager["VideoDecoder"]):
             yield None
 
 
-def open_container(path: Path) -> InputContainer:
-    """Opens a video file with PyAV.
+def open_container(path: Path, options: dict[str, str] | None = None) -> InputContainer:
+    """Opens a video file with PyAV, and some *options* of FFmpeg.
 
     Raises:
         GsanetError: it cannot be read as a video.
     """
     try:
-        return av.open(f"file:{path}")  # FFmpeg would take a relative path with a colon for a URL
+        return av.open(f"file:{path}", options=options)  # FFmpeg would take a relative path with a colon for a URL
     except (av.FFmpegError, OSError, UnicodeError) as error:
         reason, hint = error_text(error), "does it play elsewhere?"
         if isinstance(error, av.InvalidDataError):

@@ -20,6 +20,12 @@ async def health(queue: Queue) -> dict[str, Any]:
     return {"status": "ok", "version": __version__, **queue.counts()}
 
 
+@router.get("/model")
+async def get_model(queue: Queue) -> dict[str, bool]:
+    """`commercial_use` says whether the model of this server allows paid work. Otherwise, a job needs `commercial`."""
+    return {"commercial_use": queue.free_weights}
+
+
 @router.get("/limits")
 async def get_limits(queue: Queue) -> Limits:
     """Limits for uploads."""
