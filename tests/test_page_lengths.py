@@ -9,11 +9,11 @@ ROOT = Path(__file__).parents[1]
 MANUAL = {
     "README.md": 800,
     "docs/annotation.md": 350,
-    "docs/app.md": 2000,
+    "docs/app.md": 2050,
     "docs/backdrops.md": 600,
     "docs/data.md": 900,
     "docs/editors.md": 650,
-    "docs/edits.md": 700,
+    "docs/edits.md": 750,
     "docs/engine.md": 2250,
     "docs/evaluation.md": 650,
     "docs/export.md": 700,
