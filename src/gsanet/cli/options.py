@@ -123,7 +123,7 @@ def _runtime_options(
         device: Where to compute; auto takes a GPU where it is faster.
         precision: Number format of the network.
         runtime: What runs the network.
-        batch: Frames per batch on a GPU. A CPU takes one at a time on each core. 0 is the default.
+        batch: Frames per batch of GSA-Net alone, on a GPU. A CPU takes one at a time on each core. 0 is the default.
     """
 
 

@@ -1,1 +1,1 @@
-"""Chooses the subjects of a clip and follows them. Start reading at :mod:`gsanet.segment.engine.shot`."""
+"""Turns frames into masks. Start at :mod:`.paper_pipeline` for GSA-Net alone, or else at :mod:`.tracking_pipeline`."""
