@@ -20,6 +20,7 @@ from gsanet.video.images.io import write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import same_source, source_fingerprint
 from gsanet.video.trim import TimeRange
+from real_networks import LITE
 from summaries import summary_with
 
 pytestmark = pytest.mark.fake_networks
@@ -217,7 +218,10 @@ def test_resume_notices_changed_flow_files(segmenter, working_dir, file, options
 def test_resume_after_files_have_moved(segmenter, working_dir, file, option):
     path = Path("here", file.partition("@")[0], "clip/00000.flo" if option == "flow" else "")
     path.parent.mkdir(parents=True)
-    write_rgb(path, np.zeros((64, 96, 3), np.uint8))
+    if option == "refine":
+        shutil.copy(LITE.tracker.decoder, path)
+    else:
+        write_rgb(path, np.zeros((64, 96, 3), np.uint8))
 
     def settings_with(name):
         value = [name] if option == "masks" else name
