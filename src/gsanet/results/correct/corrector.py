@@ -94,7 +94,9 @@ class Corrector:
         corrected = self._all_corrected(marked, step, frames) if scope == "all" else {marked: self.corrected[marked]}
         indices = {sign: frames_from(marked, frames, sign) for sign in directions}
         limits = {
-            sign: LocalCorrection(self._store, step, changes, self.painted, indices[sign])
+            sign: LocalCorrection(
+                self._store, step, changes, self.painted, indices[sign], cleans=self.networks.options.clean
+            )
             for sign, (_, changes) in directions.items()
             if changes
         }

@@ -9,9 +9,11 @@ from gsanet.results.correct.marks import kept_objects
 from gsanet.results.correct.mends import Mends
 from gsanet.results.correct.options import Correction
 from gsanet.results.correct.store import FrameMaps, FrameStore
+from gsanet.segment.engine.cleaning import remove_specks
 from gsanet.segment.label_images import Ids, nearest_label, visible_ids
 from gsanet.segment.result import FrameResult, result_from_masks
-from gsanet.utils.masks import bounding_box, object_mask
+from gsanet.utils.masks import THRESHOLD, bounding_box, dilated, object_mask, overlapping_components
+from gsanet.utils.types import ProbMap
 from gsanet.video.clip import Frame
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limited_size, resize, resize_mask
@@ -29,6 +31,7 @@ class LocalCorrection:
     Args:
         changes: those of :func:`marked_changes`, or of a stopped job. They move with each frame.
         painted: returns the pixels (H,W) under the strokes of a frame, if it has any.
+        cleans: whether to remove the specks and fill the small holes that a change leaves.
     """
 
     def __init__(
@@ -38,9 +41,11 @@ class LocalCorrection:
         changes: ClickedChanges,
         painted: Callable[[int], Mask | None],
         indices: range,
+        *,
+        cleans: bool = True,
     ) -> None:
         self._store, self._step, self._painted, self._marked = store, step, painted, indices.start
-        self._changes = changes
+        self._changes, self._cleans = changes, cleans
         is_part = not changes.has_whole_objects and step.objects is None
         self._may_end = is_part and store.maps(indices[-1]) is not None
         self._last_change: float | None = None
@@ -78,8 +83,12 @@ class LocalCorrection:
         has_new_alpha = is_marked and painted is not None
         if not has_new_alpha and np.array_equal(_labels(merged), _labels(old)):
             return None
-        ids = np.maximum(nearest, np.uint16(1))
+        ids, before = np.maximum(nearest, np.uint16(1)), object_mask(probability)
         probability[box], ids[box] = merged
+        if self._cleans:
+            probability = without_leftovers(
+                probability, before, None if painted is None else resize_mask(painted, size)
+            )
         labels = ids * object_mask(probability)
         frame = Frame(followed.index, followed.time, followed.name, followed.pixels)
         result = result_from_masks(frame, probability, nearest_label(labels) if labels.any() else ids)
@@ -112,6 +121,17 @@ class LocalCorrection:
         old = resize_mask(kept_objects(_labels(stored), self._step), new.shape[:2])
         mend = mends.at(followed.index, new.shape[:2])
         return self._changes.regions(old, new, mend, in_other_shot=followed.shot > 0)
+
+
+def without_leftovers(probability: ProbMap, before: Mask, painted: Mask | None = None) -> ProbMap:
+    """A changed map (h,w) without the specks and small holes that remain of the mask *before*, beside the change.
+
+    So the cleaning completes a change, and never undoes one. It also spares what has *painted* pixels.
+    """
+    mask, cleaned = object_mask(probability), remove_specks(probability, THRESHOLD)
+    changed, flaws = mask != before, object_mask(cleaned) != mask
+    wanted = overlapping_components(flaws, changed if painted is None else changed | painted)
+    return np.where(overlapping_components(flaws & ~wanted, dilated(changed, 1)), cleaned, probability)
 
 
 def marked_changes(step: Correction, before: Ids, after: Ids) -> ClickedChanges:
