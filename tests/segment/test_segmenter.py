@@ -2,10 +2,12 @@
 
 import subprocess
 import sys
+import threading
 from dataclasses import replace
 
 import numpy as np
 import pytest
+from follow_network import NO_FILES
 
 from gsanet.model.config import VARIANTS, variant
 from gsanet.runtime.precision import PRECISIONS, choose_precision
@@ -18,6 +20,7 @@ from gsanet.segment.options import Options
 from gsanet.segment.presets import QUALITY, evaluation_preset
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.threads import checkpoint
 from gsanet.video.images.io import write_rgb
 from gsanet.video.readers.memory import ArrayClip
 from gsanet.video.resize import resize
@@ -254,7 +257,31 @@ def test_refine_size_is_the_input_of_the_tracker(tiny_runtime, tiny_frames, monk
             return mask
 
     monkeypatch.setattr("gsanet.segment.networks.load.DinoTracker", Network)
-    network = Network(None, None)
+    network = Network(None, None, NO_FILES)
     monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda *_: network)
     Segmenter(tiny_runtime, size=256, refine="lite", **options).segment(tiny_frames[:2])
     np.testing.assert_allclose(pixels, side**2, rtol=0.2)
+
+
+def test_a_stream_reports_each_frame(segmenter, short_clip):
+    reports = []
+    assert len([*segmenter.stream(short_clip, progress=lambda *own: reports.append(own))]) == 4
+    assert [*dict.fromkeys(reports)] == [(done, 4) for done in range(5)]
+
+
+def test_progress_cancels_a_stream_before_its_first_frame(segmenter, short_clip, monkeypatch):
+    has_begun, threads = threading.Event(), {*threading.enumerate()}
+
+    def look_ahead_forever(*arguments, **options):
+        has_begun.set()
+        while True:
+            checkpoint()
+
+    def cancel(done, total):
+        if has_begun.is_set():
+            raise LookupError(f"{done} of {total}")
+
+    monkeypatch.setattr("gsanet.segment.engine.shot.Shot.step", look_ahead_forever)
+    with pytest.raises(LookupError, match="0 of 4"):
+        next(segmenter.stream(short_clip, progress=cancel))
+    assert {*threading.enumerate()} <= threads

@@ -2,7 +2,7 @@
 
 import atexit
 import os
-from collections.abc import Generator, Mapping
+from collections.abc import Callable, Generator, Mapping
 from contextlib import closing, nullcontext, suppress
 from copy import copy
 from fractions import Fraction
@@ -27,6 +27,7 @@ from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.chosen_objects import is_decided
 from gsanet.utils.errors import GsanetError
+from gsanet.utils.threads import heartbeat
 from gsanet.video.clip import DEFAULT_FPS, check_fps
 from gsanet.video.open_clip import Source, open_clip
 from gsanet.video.readers.memory import QueueClip, to_frames, to_rgb_array
@@ -151,6 +152,7 @@ class Segmenter:
         slots: bool | Literal["keyframes"] = False,
         images: bool = True,
         resume: ResumePoint | None = None,
+        progress: Callable[[int, int | None], object] | None = None,
         **changes: Unpack[OptionChanges],
     ) -> Generator[FrameResult]:
         """Segments a clip frame by frame. Memory does not grow with the length of the clip.
@@ -164,6 +166,8 @@ class Segmenter:
             images: whether results have the images of the frames. Without them, less memory is needed. Images above
                 2560x1440 are decoded a second time.
             resume: state of a stopped run. Results start after its last frame, numbered as in the whole clip.
+            progress: called with the number of finished frames and the number of all frames, if it is known. While a
+                frame takes long, it gets the same number again, at first 0. Its exceptions cancel the run.
             changes: fields of the options, which replace those of the segmenter.
 
         Returns:
@@ -187,6 +191,8 @@ class Segmenter:
             results = run_pipeline(open_pipeline(networks, clip, **arguments))
         if resume is not None:
             results = _after(resume.last.index, results)
+        if progress is not None:
+            results = _with_progress(results, clip.length, progress)
         results = _then_check_gpu(results, networks)
         _open_streams.add(results)
         return results
@@ -327,6 +333,26 @@ def _can_continue(networks: Networks, resume: ResumePoint) -> bool:
 def _after(index: int, results: Generator[FrameResult]) -> Generator[FrameResult]:
     with closing(results):
         yield from (result for result in results if result.index > index)
+
+
+def _with_progress(
+    results: Generator[FrameResult], total: int | None, progress: Callable[[int, int | None], object]
+) -> Generator[FrameResult]:
+    done = 0
+
+    def report() -> None:
+        progress(done, total)
+
+    with closing(results):
+        report()
+        while True:
+            with heartbeat(report):
+                result = next(results, None)
+            if result is None:
+                return
+            done = result.index + 1
+            report()
+            yield result
 
 
 def _then_check_gpu(results: Generator[FrameResult], networks: Networks) -> Generator[FrameResult]:
