@@ -12,7 +12,6 @@ from typing import Any, Unpack, cast
 import numpy as np
 from PIL import Image
 
-from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.render.edits import Changes, Edits, split_changes
 from gsanet.results.render.framing import choose_crop
 from gsanet.results.render.renderer import Renderer
@@ -21,7 +20,9 @@ from gsanet.results.resume.file_journal import finished_files, locked_journal
 from gsanet.results.resume.provenance import Provenance, files_to_keep, hash_settings, hash_source
 from gsanet.results.store.file_names import FileName
 from gsanet.results.store.file_writer import FileWriter, is_image_file
+from gsanet.results.store.write_loop import write_results
 from gsanet.segment.object_choice import ALL, prompt_text
+from gsanet.segment.options import Quality
 from gsanet.segment.prompts.mask_sources import mask_files
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
@@ -37,10 +38,11 @@ from gsanet.video.inputs.clip_spec import ClipSpec, parse_clip
 from gsanet.video.inputs.file_kinds import VIDEOS as VIDEO_SUFFIXES
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip, save_bytes
-from gsanet.video.readers.memory import image_clip, to_image
+from gsanet.video.readers.memory import image_clip, to_frames, to_image
 from gsanet.video.readers.single_frame import as_photo
 from gsanet.video.trim import TimeRange
 from gsanet.video.writers.metadata import print_resolution
+from gsanet.weights.models import DEFAULT_MODEL
 
 
 def is_output_file(out: str | os.PathLike[str]) -> bool:
@@ -137,6 +139,8 @@ def segment_to_file(
 def remove[Data](
     data: Data,
     *,
+    model: str | os.PathLike[str] | None = None,
+    quality: Quality | None = None,
     segmenter: Segmenter | None = None,
     overwrite: bool = False,
     progress: Callable[[int, int | None], None] | None = None,
@@ -148,6 +152,7 @@ def remove[Data](
 
     =====================  ===========================================================================================
     array, PIL image       RGBA, of the same size unless it is cropped. The EXIF orientation is applied
+    array (T,H,W,3)        the frames of a clip in RGBA, (T,H,W,4)
     animated PIL image     an animated WebP image
     bytes of an image      bytes of a PNG
     bytes of a video       bytes of a WebM file, also for an animation. Playlists are refused: they name other files
@@ -156,7 +161,8 @@ def remove[Data](
     =====================  ===========================================================================================
 
     Args:
-        segmenter: the default one if None. It is loaded once per process.
+        model, quality: as for :meth:`gsanet.Segmenter.from_pretrained`. The model stays loaded for the next call.
+        segmenter: instead of both.
         overwrite: whether to replace an existing file, if *data* is a path.
         progress, watch, on_warning: as for :func:`segment_to_file`.
         changes: edits (:class:`gsanet.results.render.edits.Edits`), such as ``feather``, and options that replace those
@@ -168,7 +174,9 @@ def remove[Data](
     edits, options = split_changes(changes)
     if unused := edits.given().keys() & {"blur", "behind"}:
         raise GsanetError(f"{min(unused)} changes only a composite, and remove gives a cut-out: use segment_to_file")
-    segmenter = (segmenter or _default_segmenter()).with_options(**options)
+    if segmenter and (model or quality):
+        raise GsanetError("a segmenter has its model and its quality: give it, or give these")
+    segmenter = (segmenter or _default_segmenter(os.fspath(model or DEFAULT_MODEL), quality)).with_options(**options)
     callbacks: dict[str, Any] = {"progress": progress, "watch": watch, "on_warning": on_warning}
     arguments = {"segmenter": segmenter, **callbacks, **edits.given()}
     result: Any
@@ -182,13 +190,15 @@ def remove[Data](
             result = Image.open(BytesIO(_remove_from_bytes(content, ".webp", **arguments)))
         else:
             clip = image_clip(data, orientation=orientation_of_image(data))
-            result = Image.fromarray(_remove_from_frame(clip, segmenter, edits, **callbacks))
+            result = Image.fromarray(_remove_from_frames(clip, segmenter, edits, **callbacks)[0])
         if dpi := print_resolution(data):
             result.info["dpi"] = dpi
+    elif isinstance(data, np.ndarray) and data.ndim == 4:
+        result = _remove_from_frames(open_clip(to_frames(data)), segmenter, edits, **callbacks)
     elif isinstance(data, np.ndarray):
-        result = _remove_from_frame(image_clip(to_image(data)), segmenter, edits, **callbacks)
+        result = _remove_from_frames(image_clip(to_image(data)), segmenter, edits, **callbacks)[0]
     else:
-        raise GsanetError(f"remove() takes a path, bytes, a PIL image or an array (H,W,3), not {type(data).__name__}")
+        raise GsanetError(f"remove() takes a path, bytes, a PIL image or an array, not {type(data).__name__}")
     return cast("Data", result)
 
 
@@ -210,7 +220,7 @@ def _remove_from_bytes(data: bytes, clip_suffix: str, **arguments: Any) -> bytes
             raise
 
 
-def _remove_from_frame(
+def _remove_from_frames(
     clip: Clip,
     segmenter: Segmenter,
     edits: Edits,
@@ -218,15 +228,15 @@ def _remove_from_frame(
     watch: Callable[[FrameResult], None] | None,
     on_warning: Callable[[str], object] | None,
 ) -> ImageArray:
-    """The cut-out of a *clip* of one frame, RGBA."""
+    """The cut-outs of a *clip* in memory, RGBA (T,H,W,4)."""
+    frames: list[FrameResult] = []
     results = _watched(partial(segmenter.stream, clip), watch)(True)
-    (frame,) = with_warnings(results, clip, segmenter)
-    box = choose_crop([[item.box for item, _ in frame.selected_objects()]], [frame.shot], clip, edits)
-    cutout = Renderer(clip, edits, crop=box)(frame).cutout
-    if progress is not None:
-        progress(1, 1)
+    write_results(results, clip, frames.append, progress, segmenter=segmenter)
+    boxes = [[item.box for item, _ in frame.selected_objects()] for frame in frames]
+    renderer = Renderer(clip, edits, crop=choose_crop(boxes, [frame.shot for frame in frames], clip, edits))
+    cutouts = np.stack([renderer(frame).cutout for frame in frames])
     _report_warnings(clip, on_warning)
-    return cutout
+    return cutouts
 
 
 def _watched(stream: Callable[..., Results], watch: Callable[[FrameResult], None] | None) -> Callable[[bool], Results]:
@@ -251,5 +261,5 @@ def _report_warnings(clip: Clip, on_warning: Callable[[str], object] | None) -> 
 
 
 @lru_cache(maxsize=1)
-def _default_segmenter() -> Segmenter:
-    return Segmenter.from_pretrained()
+def _default_segmenter(model: str, quality: Quality | None) -> Segmenter:
+    return Segmenter.from_pretrained(model, quality=quality)

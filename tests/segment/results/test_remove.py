@@ -209,3 +209,23 @@ def test_rgba_arrays_of_all_types_give_the_same_cutout(segmenter, tiny_frames):
 def test_other_arrays_are_refused_with_the_right_shape(segmenter, shape, dtype):
     with pytest.raises(GsanetError, match=r"of shape \(H,W,3\)"):
         gsanet.remove(np.zeros(shape, dtype), segmenter=segmenter)
+
+
+@pytest.mark.parametrize("edits", [{}, {"crop": True, "feather": 1}])
+def test_an_array_of_frames_gives_the_cutouts_of_its_clip(segmenter, tiny_frames, tmp_path, edits):
+    frames, reports = tiny_frames[:4], []
+    cutouts = gsanet.remove(frames, segmenter=segmenter, progress=lambda *own: reports.append(own), **edits)
+    (tmp_path / "film").mkdir()
+    for index, frame in enumerate(frames):
+        Image.fromarray(frame).save(tmp_path / f"film/{index:05d}.png")
+    folder = gsanet.segment_to_folder(tmp_path / "film", tmp_path / "out", segmenter=segmenter, save="cutout", **edits)
+    np.testing.assert_array_equal(cutouts, [Image.open(file) for file in sorted(folder.glob("cutout/*"))])
+    assert cutouts[..., 3].any() and reports[-1] == (4, 4)
+
+
+@pytest.mark.process
+def test_the_model_and_the_quality_can_be_named(segmenter, tiny_frames):
+    expected = gsanet.remove(tiny_frames[0], segmenter=gsanet.Segmenter.from_pretrained("free", quality="fast"))
+    np.testing.assert_array_equal(gsanet.remove(tiny_frames[0], model="free", quality="fast"), expected)
+    with pytest.raises(GsanetError, match="a segmenter has its model"):
+        gsanet.remove(tiny_frames[0], segmenter=segmenter, quality="fast")
