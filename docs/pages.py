@@ -37,6 +37,7 @@ NAMES = {
 API = (
     "remove",
     "segment_to_file",
+    "correct",
     "segment_to_folder",
     "render",
     "results.render.edits.Edits",

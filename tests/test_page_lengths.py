@@ -30,14 +30,14 @@ MANUAL = {
     "docs/outputs.md": 850,
     "docs/paper.md": 1300,
     "docs/performance.md": 350,
-    "docs/python.md": 850,
+    "docs/python.md": 900,
     "docs/result-folders.md": 750,
     "docs/results.md": 350,
     "docs/resume.md": 550,
     "docs/serve.md": 900,
     "docs/training.md": 1000,
     "docs/tutorial.md": 1250,
-    "docs/wrong-mask.md": 1200,
+    "docs/wrong-mask.md": 1250,
 }
 """Page of the manual -> its limit. A page that gains a feature may take words from another one."""
 

@@ -24,6 +24,7 @@ __getattr__, __dir__, __all__ = lazy_loader.attach(
     submod_attrs={
         "results.clip_file": ["remove", "segment_to_file"],
         "results.clip_folder": ["segment_to_folder"],
+        "results.correct.command": ["correct"],
         "results.render_again": ["render"],
         "segment.options": ["Options"],
         "segment.result": ["FrameResult"],

@@ -1,6 +1,7 @@
 from .results.clip_file import remove as remove
 from .results.clip_file import segment_to_file as segment_to_file
 from .results.clip_folder import segment_to_folder as segment_to_folder
+from .results.correct.command import correct as correct
 from .results.render_again import render as render
 from .segment.options import Options as Options
 from .segment.result import FrameResult as FrameResult

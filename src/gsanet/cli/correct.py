@@ -1,7 +1,9 @@
 """``gsanet correct``: corrects stored results."""
 
+import os
+from itertools import groupby
 from pathlib import Path
-from typing import Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
@@ -10,7 +12,9 @@ from gsanet.cli.app import command
 from gsanet.cli.choices import split_commas
 from gsanet.cli.progress import frame_progress
 from gsanet.cli.stopping import finish_command, handle_stop
-from gsanet.utils.errors import GsanetError
+
+if TYPE_CHECKING:
+    from gsanet.results.correct.command import Corrected
 
 
 @command(
@@ -21,8 +25,8 @@ from gsanet.utils.errors import GsanetError
 @opt.segmenter_options("device", "matting")
 def correct(
     folder: Annotated[str, typer.Argument(metavar="FOLDER")],
-    keep: Annotated[list[str] | None, typer.Option(metavar="X,Y[@TIME]", show_default=False)] = None,
-    remove: Annotated[list[str] | None, typer.Option(metavar="X,Y[@TIME]", show_default=False)] = None,
+    keep: Annotated[list[str] | None, typer.Option(metavar="X,Y[,W,H][@TIME]", show_default=False)] = None,
+    remove: Annotated[list[str] | None, typer.Option(metavar="X,Y[,W,H][@TIME]", show_default=False)] = None,
     undo: Annotated[bool, typer.Option("--undo")] = False,
     clip: Annotated[str | None, typer.Option(metavar="CLIP", show_default="where it was")] = None,
     background: Annotated[str | None, typer.Option(metavar="WHAT", show_default="where it was")] = None,
@@ -34,11 +38,13 @@ def correct(
     """Correct finished results by clicks or painted masks.
 
     Click a wrong part, or paint over a mask such as out/holiday/masks/00042.png with any image editor. The other
-    frames of its shot get the same change, and all results are written again.
+    frames of its shot get the same change, and all results are written again. An image beside the folder shows the
+    changed frames.
 
     Args:
         folder: Results of gsanet segment, with masks.
-        keep: A point on a missing part, in pixels, with the time of its frame. May be given several times.
+        keep: A point on a missing part, or a box around it (x,y,width,height), in pixels, with the time of its frame.
+            May be given several times.
         remove: The same for a part that should go.
         undo: Return to the masks before the last correction. The masks that you painted stay.
         clip: The clip, if it has moved.
@@ -48,25 +54,24 @@ def correct(
             whose summary has no hashes of the masks. Other painted masks wait for the next correction.
     """
     from gsanet.results.clip_warnings import printed_notes
-    from gsanet.results.correct.folder import correct_results, undo_correction
+    from gsanet.results.correct.command import correct as correct_folder
+    from gsanet.results.store.find_results import find_results
     from gsanet.runtime.allocator import keep_freed_memory
     from gsanet.video.inputs.image_sequence import shorten_list
 
-    if undo and (keep or remove or frames):
-        raise GsanetError("--undo takes no --keep, --remove or --frames: give these to the next command")
     keep_freed_memory()  # each frame allocates the same large arrays
+    arguments |= {"keep": keep or (), "remove": remove or (), "frames": split_commas(frames or ""), "undo": undo}
     arguments |= {"clip": clip, "background": background, "behind": behind, "on_commit": finish_command}
     stopped = f"stopped; {folder} is as it was, and the same command continues"
     with handle_stop(stopped), printed_notes(), frame_progress(Path(folder).resolve().name) as progress:
-        if undo:
-            names = undo_correction(folder, progress=progress, **arguments)
-        else:
-            arguments |= {"keep": keep or (), "remove": remove or (), "frames": split_commas(frames or "")}
-            names = correct_results(folder, progress=progress, **arguments)
+        results = Path(os.path.abspath(find_results(Path(folder))))  # noqa: PTH100 - a link keeps its name
+        sheet = results.with_name(f"{results.name}-correction.jpg")
+        done = correct_folder(folder, sheet=sheet, progress=progress, **arguments)
     if undo:
-        typer.echo(f"{folder}: has the masks of before again, in {len(names)} frame(s)")
-    elif names:
-        typer.echo(f"{folder}: {_outcome(Path(folder), names)} {shorten_list(names)}")
+        typer.echo(f"{folder}: has the masks of before again, in {len(done.changed)} frame(s)")
+    elif done.marked:
+        typer.echo(f"{folder}: {_outcome(results, done.marked)} {shorten_list(done.marked)}")
+        typer.echo(_changes(results, done))
     elif background is None and behind is None:
         typer.echo(f"{folder}: nothing has changed")
     else:
@@ -75,8 +80,22 @@ def correct(
 
 def _outcome(folder: Path, names: list[str]) -> str:
     """What has become of the corrected frames with these *names*. An empty painted mask is not followed."""
-    from gsanet.results.store.find_results import find_results
     from gsanet.results.store.stored_masks import find_masks, read_stored_mask
 
-    files = find_masks(find_results(folder))
+    files = find_masks(folder)
     return "followed from" if any(read_stored_mask(files[name]).any() for name in names) else "emptied only"
+
+
+def _changes(folder: Path, done: Corrected) -> str:
+    """Names the changed frames as runs, such as ``00003 to 00017``, and their sheet."""
+    from gsanet.results.store.stored_masks import find_masks
+    from gsanet.video.inputs.image_sequence import shorten_list
+
+    if not done.changed:
+        return "no other frame has changed"
+    groups = groupby(find_masks(folder), set(done.changed).__contains__)
+    runs = [[*names] for has_changed, names in groups if has_changed]
+    texts = [run[0] if len(run) == 1 else f"{run[0]} to {run[-1]}" for run in runs]
+    return f"changed {len(done.changed)} frame(s): {shorten_list(texts)}" + (
+        f"; see {done.sheet}" if done.sheet else ""
+    )

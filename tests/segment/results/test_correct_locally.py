@@ -98,7 +98,8 @@ def test_a_click_that_changes_nothing_gives_a_warning(results, caplog, option, p
     ("text", "message"),
     [
         ("5", "takes x,y"),
-        ("5,5,9,9", "takes x,y"),
+        ("5,5,9", "takes x,y"),
+        ("5,5,0,9", "takes x,y"),
         ("96,5", "outside the frame"),
         ("5,64", "outside the frame"),
         ("5,5@3", "ends before 3 s"),

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.results.clip_warnings import is_about_masks, warn_of_doubts
-from gsanet.results.correct.folder_store import FolderStore
+from gsanet.results.correct.folder_store import FolderStore, OnChange
 from gsanet.results.correct.journal import CorrectionJournal, open_journal
 from gsanet.results.correct.painted_masks import (
     check_mask_files,
@@ -69,31 +69,12 @@ def correct_results(
     matting: str | os.PathLike[str] | None = None,
     progress: Progress | None = None,
     on_commit: OnCommit | None = None,
+    on_change: OnChange = lambda old, new: None,
 ) -> list[str]:
-    """Carries the changes of painted masks and of clicks through their shots, and writes all results again.
-
-    Only what continues such a change is replaced. Painted masks stay exactly as they are, also in later corrections. If
-    the run fails or is stopped, the results stay as they were. The same call then continues after the finished frames.
-
-    Args:
-        keep, remove: points such as ``320,180@1.5`` on parts to add, and on parts to remove.
-        frames: names of the frames whose masks were painted. Without any, the changed files are taken. Other painted
-            masks stay as they are, and the next correction follows them.
-        clip: where the clip is now; None if it has not moved.
-        background: where the background of a ``composite`` is now, or another one; None if it has not moved. Another
-            one needs no correction.
-        behind: the same for its layer behind the subject.
-        device: as for :class:`gsanet.Segmenter`.
-        matting: likewise. Cut-outs of another network than the packaged one need it again.
-        progress: called with the number of finished frames and the number of all frames.
-        on_commit: called as soon as the folder has its new files.
+    """Applies the painted masks and the clicks, as :func:`gsanet.correct` describes.
 
     Returns:
         The names of the frames that were painted since the last run, or that clicks have changed.
-
-    Raises:
-        GsanetError: the folder has no results with masks, there is nothing to correct, a frame has two changed masks,
-            a click is wrong, the clip or the background is missing, or a mask has changed during the call.
     """
     with _locked_results(Path(folder), clip, matting, device) as stored:
         clicks, changed = read_clicks(stored.clip, keep, remove), edited_frames(stored)
@@ -114,7 +95,7 @@ def correct_results(
             marked = edited | (clicks.keys() & journal.corrected.keys())
             if marked or changes_composite:
                 summary = _with_corrections(stored, journal, painted, marked)
-                with _write_corrected(outputs, runner.store, summary, painted | waiting, tasks.write) as new:
+                with _write_corrected(outputs, runner.store, summary, painted | waiting, tasks.write, on_change) as new:
                     new.summary.mask_hashes = still_edited(stored, new.summary, waiting)
                     if marked:
                         new.summary.undo = keep_for_undo(stored, {*_names(stored, journal.object_ids)}, new.folder)
@@ -134,7 +115,7 @@ def undo_correction(
 ) -> list[str]:
     """Returns to the masks before the last correction, and writes all results again. Painted masks stay.
 
-    The arguments are those of :func:`correct_results`.
+    The arguments are those of :func:`gsanet.correct`.
 
     Returns:
         The names of the frames whose masks are restored.
@@ -218,13 +199,14 @@ def _with_corrections(
 
 @contextmanager
 def _write_corrected(
-    outputs: _Outputs, store: FolderStore, summary: Summary, painted: Set[int], progress: Progress
+    outputs: _Outputs, store: FolderStore, summary: Summary, painted: Set[int], progress: Progress, on_change: OnChange
 ) -> Iterator[PendingResults]:
     """Writes all results with the changes in a *store*. The *summary* names the corrected frames."""
     stored, doubtful, mended = outputs.stored, DoubtfulFrames(), set[int]()
     corrected = {stored.clip.index_of(name) for name in summary.corrected}
 
-    def on_change(old: FrameResult, new: FrameResult) -> None:
+    def compare(old: FrameResult, new: FrameResult) -> None:
+        on_change(old, new)
         if _old_doubt(summary, old) and differ_visibly(old.mask, new.mask):
             mended.add(old.index)
 
@@ -238,7 +220,7 @@ def _write_corrected(
 
     protected = [stored.mask_files[index][1] for index in painted if not store.has_changed(index)]
     with (
-        closing(store.with_changes(replace(stored, summary=summary).read(stored.clip), on_change)) as results,
+        closing(store.with_changes(replace(stored, summary=summary).read(stored.clip), compare)) as results,
         outputs.write(results, protected, progress, add_doubt) as pending,
     ):
         _, new, written = pending

@@ -19,6 +19,9 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import dilated
 from gsanet.video.clip import Frame
 
+OnChange = Callable[[FrameResult, FrameResult], object]
+"""Called with the old and the new result of each replaced frame."""
+
 
 class FolderMasks:
     """Reads the mask files of *stored* results in any order. Without ``ids/``, a shot has one object."""
@@ -106,12 +109,8 @@ class FolderStore:
         """Whether a frame is replaced."""
         return index in self._journal.object_ids and index not in self._painted
 
-    def with_changes(self, results: Results, on_change: Callable[[FrameResult, FrameResult], object]) -> Results:
-        """The stored *results* as a later run will read them from the corrected folder.
-
-        Args:
-            on_change: called with the old and the new result of each changed frame.
-        """
+    def with_changes(self, results: Results, on_change: OnChange) -> Results:
+        """The stored *results* as a later run will read them from the corrected folder."""
         with closing(results):
             for old in results:
                 if self.has_changed(old.index):

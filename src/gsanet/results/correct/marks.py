@@ -6,15 +6,15 @@ from functools import reduce
 
 import numpy as np
 
-from gsanet.results.correct.options import Correction, Mark
+from gsanet.results.correct.options import Box, Correction, Mark
 from gsanet.results.correct.strokes import paint, painted_pixels
 from gsanet.results.correct.things import thing_at
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, most_common_id, nearest_label, visible_ids
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures, Tracker
-from gsanet.segment.prompts.clicks import apply_clicks
+from gsanet.segment.prompts.clicks import apply_clicks, pieces_in, segment_at_clicks
 from gsanet.segment.settings import SETTINGS
-from gsanet.utils.masks import dilated, distance_to, large_components, overlapping_components, wide_parts
+from gsanet.utils.masks import dilated, distance_to, large_components, object_mask, overlapping_components, wide_parts
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 
@@ -55,8 +55,10 @@ def _apply_in_order(frame: FrameFeatures, before: Ids, correction: Correction, e
         mask = ids > 0
         if mark.width:
             changed = paint(mask, mark)
+        elif isinstance(mark, Box):
+            changed = _after_box(frame, ids, to_click(mark))
         else:
-            clicks = [*(click for click in clicks if mask[click.pixel(frame.size)] == click.on_object), _click(mark)]
+            clicks = [*(click for click in clicks if mask[click.pixel(frame.size)] == click.on_object), to_click(mark)]
             clicked = _after_last_click(frame, ids, clicks, correction)
             painted = painted_pixels([*earlier, *correction.marks[:count]], frame.size) & ~_new_objects(clicked, ids)
             changed = np.where(painted | (mask == mark.keep), mask, clicked > 0)
@@ -64,6 +66,16 @@ def _apply_in_order(frame: FrameFeatures, before: Ids, correction: Correction, e
                 before = clicked
         ids = _with_ids(changed, before, correction.object)
     return ids
+
+
+def _after_box(frame: FrameFeatures, ids: Ids, box: Click) -> Mask:
+    """The mask (H,W) with the thing in a *box*, or without it and the loose pieces there."""
+    mask, region = ids > 0, box.region(frame.size)
+    thing = object_mask(segment_at_clicks(frame, [box._replace(on_object=True)]))
+    if box.on_object:
+        return mask | overlapping_components(thing & ~mask, region)
+    with_rim = dilated(thing, round(SETTINGS.coarse_rim * max(frame.size)))
+    return mask & ~(with_rim & region) & ~pieces_in(region, ids)
 
 
 def _after_last_click(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], correction: Correction) -> Ids:
@@ -83,7 +95,7 @@ def _apply_together(
     Strokes come before clicks. So a stroke can cut off a part, which a click then removes. Clicks that choose another
     object come first.
     """
-    clicks, strokes = [_click(mark) for mark in marks if not mark.width], [mark for mark in marks if mark.width]
+    clicks, strokes = [to_click(mark) for mark in marks if not mark.width], [mark for mark in marks if mark.width]
     if correction.shows_other_object:
         return _painted_ids(_clicked_ids(frame, ids, clicks, correction), strokes, None)
     painted = _painted_ids(ids, strokes, correction.object)
@@ -111,8 +123,9 @@ def _painted_ids(ids: Ids, strokes: Sequence[Mark], id: int | None) -> Ids:
     return np.where(overlapping_components(mask, kept > 0), nearest_label(kept), painted)
 
 
-def _click(mark: Mark) -> Click:
-    return Click(*mark.points[0], on_object=mark.keep)
+def to_click(mark: Mark) -> Click:
+    """A *mark* that is no stroke, as the tracker takes it."""
+    return Click(*mark.points[0], mark.keep, *(mark.size if isinstance(mark, Box) else ()))
 
 
 def _clicked_ids(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], correction: Correction) -> Ids:

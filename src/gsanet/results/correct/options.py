@@ -46,6 +46,14 @@ class Mark:
             raise ValueError("width must be above 0 for a stroke: a click has one point, and fills nothing")
 
 
+@config_dataclass
+class Box(Mark):
+    """A box around a part, from ``gsanet correct``. Its point is its center."""
+
+    size: tuple[NonNegativeFloat, NonNegativeFloat] = (0, 0)
+    """Width and height."""
+
+
 def check_count(strokes: Sequence[Mark], clicks: Sequence[Mark]) -> None:
     """Raises a ValueError if one request has too many marks."""
     if sum(len(stroke.points) for stroke in strokes) > _MAX_STROKE_POINTS:

@@ -14,14 +14,14 @@ from gsanet.results.correct.corrector import Corrector, frames_left
 from gsanet.results.correct.directions import Directions, frames_from
 from gsanet.results.correct.folder_store import FolderMasks, FolderStore
 from gsanet.results.correct.journal import CorrectionJournal
+from gsanet.results.correct.marks import to_click
 from gsanet.results.correct.mends import CorrectedFrame
-from gsanet.results.correct.options import Correction, Mark
+from gsanet.results.correct.options import Box, Correction, Mark
 from gsanet.results.correct.painted_masks import before_painting
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.segment.label_images import Ids
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.networks.tracker import Click
-from gsanet.segment.object_choice import parse_points
+from gsanet.segment.object_choice import PointOrBox, parse_points
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
@@ -46,22 +46,28 @@ def read_clicks(clip: Clip, keep: Sequence[str], remove: Sequence[str]) -> dict[
     """The corrections of some clicks such as ``320,180@1.5``, by the indices of their frames.
 
     Raises:
-        GsanetError: a click is no point, or is outside the *clip*.
+        GsanetError: a click is no point and no box, or is outside the *clip*.
     """
     marks: dict[int, list[Mark]] = {}
     for option, texts in (("keep", keep), ("remove", remove)):
         for text in texts:
             try:
-                (point,) = parse_points(text)
+                places = parse_points(text)
             except GsanetError, ValueError:
-                point = None
-            if point is None or point.width:
-                raise GsanetError(f"--{option} takes x,y in pixels and a time, such as 320,180@1.5; got {text!r}")
-            if problem := point.outside(clip.width, clip.height):
-                raise GsanetError(problem)
-            mark = Mark(((point.x, point.y),), keep=option == "keep")
-            marks.setdefault(frame_index(clip, point.time), []).append(mark)
+                form = "x,y or x,y,width,height in pixels, and a time, such as 320,180@1.5"
+                raise GsanetError(f"--{option} takes {form}; got {text!r}") from None
+            for place in places:
+                if problem := place.outside(clip.width, clip.height):
+                    raise GsanetError(problem)
+                marks.setdefault(frame_index(clip, place.time), []).append(_to_mark(place, clip, option == "keep"))
     return {index: Correction(marks=tuple(own), object=0) for index, own in marks.items()}
+
+
+def _to_mark(place: PointOrBox, clip: Clip, keep: bool) -> Mark:
+    if not place.width:
+        return Mark(((place.x, place.y),), keep=keep)
+    width, height = min(place.width, clip.width - place.x), min(place.height, clip.height - place.y)
+    return Box(((place.x + width / 2, place.y + height / 2),), keep=keep, size=(width, height))
 
 
 def plan_steps(stored: StoredResults, edited: Set[int], clicks: Mapping[int, Correction]) -> list[FolderStep]:
@@ -130,12 +136,13 @@ class StepRunner:
         before = self._corrector.ids(step.marked)
         after = self._corrector.apply_marks(step.marked, step.correction, before)
         for mark in _idle_clicks(step.correction.marks, before > 0, after > 0):
-            (x, y), (frame,) = mark.points[0], self._stored.clip.frames_at([step.marked])
-            is_as_wanted = bool(before[Click(x, y).pixel(before.shape)]) == mark.keep
+            click, (frame,) = to_click(mark), self._stored.clip.frames_at([step.marked])
+            is_as_wanted = ((before > 0) == mark.keep)[click.region(before.shape)].all()
             reason = f"this place is {'kept' if mark.keep else 'removed'} already"
             advice = reason if is_as_wanted else "click the middle of the part, or paint the mask"
+            place = PointOrBox(click.x - click.width / 2, click.y - click.height / 2, click.width, click.height)
             option = "keep" if mark.keep else "remove"
-            log.warning("--%s %g,%g has changed nothing in frame %s: %s", option, x, y, frame.name, advice)
+            log.warning("--%s %s has changed nothing in frame %s: %s", option, place, frame.name, advice)
         return before, self._corrector.with_clip_ids(step.correction, before, after, step.frames)
 
     def _compare_with_neighbors(self, step: FolderStep) -> tuple[Ids, Ids]:
@@ -161,12 +168,12 @@ class StepRunner:
 
 
 def _idle_clicks(clicks: Sequence[Mark], before: Mask, after: Mask) -> list[Mark]:
-    """The *clicks* that have not changed a mask (H,W). Of several with the same sign, each must change its pixel."""
+    """The *clicks* that have not changed a mask (H,W). Of several with the same sign, each must change its place."""
     changed = {True: after & ~before, False: before & ~after}
 
     def has_effect(click: Mark) -> bool:
         if sum(other.keep == click.keep for other in clicks) == 1:
             return bool(changed[click.keep].any())
-        return bool(changed[click.keep][Click(*click.points[0]).pixel(before.shape)])
+        return bool(changed[click.keep][to_click(click).region(before.shape)].any())
 
     return [*filterfalse(has_effect, clicks)]

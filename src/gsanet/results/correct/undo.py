@@ -23,7 +23,7 @@ from gsanet.video.inputs.file_kinds import SUMMARY
 
 _FOLDER = ".undo"
 
-OF_MASKS = (*sorted(MaskStatistics.model_fields.keys() - {"matting_file"}), "corrected", "clicked", "mends", "undo")
+OF_MASKS = (*sorted(MaskStatistics.model_fields), "corrected", "clicked", "mends", "undo")
 """The fields of a summary that an undo restores. Later outputs and edits stay."""
 
 

@@ -35,7 +35,7 @@ def apply_clicks(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], *, rep
     for click in clicks:
         if click.width and not click.on_object:
             box = click.region(ids.shape)
-            if (pieces := _pieces_in(box, ids)).any() and ids[~pieces].any():
+            if (pieces := pieces_in(box, ids)).any() and ids[~pieces].any():
                 ids = np.where(pieces, np.uint16(0), ids)
                 continue
             click = _move_into(box & (ids > 0), click)
@@ -60,7 +60,7 @@ def warn_of_missed_clicks(clip: Clip, clicks: Sequence[Click], before: Mask, aft
             clip.add_warning(f"the excluded {place} has removed nothing: put it on the part that should go")
 
 
-def _pieces_in(box: Mask, ids: Ids) -> Mask:
+def pieces_in(box: Mask, ids: Ids) -> Mask:
     """The connected components of each object that lie mostly in a *box*, (H,W)."""
     pieces = np.zeros_like(box)
     for id in np.unique(ids[box & (ids > 0)]):
