@@ -167,7 +167,7 @@ def tiny_model():
 @pytest.fixture(scope="session")
 def tiny_weights(tiny_model, tmp_path_factory):
     """Weights file of the tiny model."""
-    from gsanet.weights.checkpoint import save_model
+    from gsanet.model_files.checkpoint import save_model
 
     path = tmp_path_factory.mktemp("weights") / "tiny.safetensors"
     save_model(tiny_model, path)

@@ -12,6 +12,9 @@ import cv2
 import numpy as np
 
 from gsanet.cli.main import main
+from gsanet.model_files.file_hash import hash_weights
+from gsanet.model_files.header import read_config
+from gsanet.model_files.packaged import find_weights
 from gsanet.runtime.interface import Prediction, Runtime
 from gsanet.runtime.load import load_runtime
 from gsanet.segment import result, segmenter
@@ -23,9 +26,6 @@ from gsanet.segment.networks.tracker import INPUT_SIDE, EncodedCrop, Tracker
 from gsanet.utils import worker_process
 from gsanet.utils.startup import stop_signal
 from gsanet.video.resize import resize
-from gsanet.weights.file_hash import hash_weights
-from gsanet.weights.header import read_config
-from gsanet.weights.packaged import find_weights
 from real_networks import LITE
 from waiting import wait_until
 

@@ -1,10 +1,10 @@
 """Opens the networks that the option `refine` names, also beside fake networks."""
 
+from gsanet.model_files.models import packaged_model
+from gsanet.model_files.packaged import with_tracker
 from gsanet.runtime.devices import CPU
 from gsanet.segment.networks.load import Networks, load_tracker
 from gsanet.segment.options import Options
-from gsanet.weights.models import packaged_model
-from gsanet.weights.packaged import with_tracker
 
 LITE = packaged_model("lite")
 

@@ -15,7 +15,7 @@ LAYERS = (
     ("segment",),
     ("data",),
     ("flow", "runtime"),
-    ("weights",),
+    ("model_files",),
     ("migrations",),
     ("video", "model"),
     ("utils",),

@@ -16,6 +16,7 @@ import torch
 from torch import Tensor, nn
 
 from gsanet.model.mask_refiner import MaskRefiner
+from gsanet.model_files.models import Model, PropagationFiles, TrackerFiles, packaged_model
 from gsanet.runtime.onnx import export_refiner
 from gsanet.runtime.onnx.export_refiner import save_graph
 from gsanet.runtime.onnx.trace import export_module
@@ -24,7 +25,6 @@ from gsanet.segment.propagation import network as propagation
 from gsanet.segment.propagation.inputs import CHANNELS
 from gsanet.segment.propagation.memory import CELLS
 from gsanet.utils.files import atomic_write
-from gsanet.weights.models import Model, PropagationFiles, TrackerFiles, packaged_model
 from train_networks.checkpoint import Checkpoints
 from train_networks.command import run_command
 from train_networks.detector.network import FEATURES

@@ -21,6 +21,8 @@ import numpy as np
 
 from gsanet.data.layout import sequences
 from gsanet.flow.methods import flow_method
+from gsanet.model_files.checkpoint import load_model
+from gsanet.model_files.packaged import find_weights
 from gsanet.runtime.onnx.trace import arrays_of, trace_graph
 from gsanet.segment.motion.flow_source import ComputedFlow
 from gsanet.segment.motion.frames import FrameInfo
@@ -31,8 +33,6 @@ from gsanet.utils.files import make_folder
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import read_rgb
 from gsanet.video.resize import limit_size, resize
-from gsanet.weights.checkpoint import load_model
-from gsanet.weights.packaged import find_weights
 from train_networks.quantize import quantize
 
 FLOW_KEY = FlowKey("forward", "dis")

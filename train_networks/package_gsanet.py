@@ -15,10 +15,10 @@ import numpy as np
 from safetensors import safe_open
 from safetensors.numpy import load_file, save
 
+from gsanet.model_files.header import read_config
+from gsanet.model_files.packaged import find_weights
+from gsanet.model_files.shared_tensors import SHARED_KEY
 from gsanet.utils.files import atomic_write
-from gsanet.weights.header import read_config
-from gsanet.weights.packaged import find_weights
-from gsanet.weights.shared_tensors import SHARED_KEY
 
 FREE_BACKBONES = "free.backbones"
 """Stem of the file with the frozen ImageNet weights in the GSA-Net of the model ``free``."""

@@ -18,10 +18,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.model_files.protobuf import read_metadata, with_weights
 from gsanet.runtime.onnx.metadata import INPUTS, KEY, OnnxMetadata
 from gsanet.runtime.onnx.weights import fingerprint, initializers
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.protobuf import read_metadata, with_weights
 
 _EXACT = re.compile(r"conv_stem|blocks\.0\.|blocks\.1\.0\.conv_dw|_slots\.|\.heads\.|edges\.picture|edges\.last")
 """Weights that stay in float32. The first layers need all 256 levels of the image. Clusters, nearest neighbors and

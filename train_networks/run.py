@@ -9,10 +9,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from gsanet.model_files.models import packaged_model
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write, make_folder, write_text
 from gsanet.utils.locks import hold_lock
-from gsanet.weights.models import packaged_model
 from train_networks import held_out
 from train_networks.checkpoint import NETWORKS, Checkpoints
 from train_networks.choice.fit import fit_choice

@@ -9,10 +9,10 @@ from pathlib import Path
 import numpy as np
 
 from gsanet.model.backbone import Backbone, build_backbone
+from gsanet.model_files.checkpoint import load_model
+from gsanet.model_files.imagenet import load_imagenet
+from gsanet.model_files.models import packaged_model
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_model
-from gsanet.weights.imagenet import load_imagenet
-from gsanet.weights.models import packaged_model
 from train_networks.choice.real_clips import CHOICES, ClipWithBoxes, ClipWithMasks, davis_clips, read_choices
 from train_networks.clips.free_library import open_free_library
 from train_networks.clips.library import Library, Reader, davis_videos

@@ -18,13 +18,13 @@ from pathlib import Path
 from statistics import mean
 
 from benchmarks.paper.command import run_gsanet
+from gsanet.model_files.checkpoint import load_model
 from gsanet.training.config import load_config
 from gsanet.training.feature_cache import cache_features
 from gsanet.training.parallel import launch_fabric
 from gsanet.training.train_stage import TrainStage
 from gsanet.training.validation import validate
 from gsanet.utils.files import write_text
-from gsanet.weights.checkpoint import load_model
 
 HERE = Path(__file__).resolve().parent
 

@@ -30,15 +30,15 @@ from gsanet.model.clustering import kmeans
 from gsanet.model.config import VARIANTS, variant
 from gsanet.model.input_size import network_size
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files.checkpoint import load_model
+from gsanet.model_files.models import packaged_models
+from gsanet.model_files.packaged import find_weights
+from gsanet.model_files.published import published_names
+from gsanet.model_files.transfer import init_from_checkpoint
 from gsanet.runtime.cost import model_cost
 from gsanet.training.losses import mask_loss
 from gsanet.video import VideoFile
 from gsanet.video.sample_clip import sample_clip
-from gsanet.weights.checkpoint import load_model
-from gsanet.weights.models import packaged_models
-from gsanet.weights.packaged import find_weights
-from gsanet.weights.published import published_names
-from gsanet.weights.transfer import init_from_checkpoint
 
 
 class Row(NamedTuple):

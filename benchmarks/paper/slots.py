@@ -20,12 +20,12 @@ from gsanet import Segmenter
 from gsanet.evaluation.benchmark import benchmark
 from gsanet.evaluation.compare import compare
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import load_model
+from gsanet.model_files.packaged import find_weights
 from gsanet.runtime.interface import NetworkInput, Reference
 from gsanet.runtime.torch_runtime import TorchRuntime
 from gsanet.training.feature_cache import cache_features
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_model
-from gsanet.weights.packaged import find_weights
 
 ROWS = ("as-trained", "no-vote", "no-iterations", "own-reference")
 

@@ -28,6 +28,7 @@ from benchmarks.quality.fetch_clips import Reduction, download_file, reduce_vide
 from benchmarks.quality.folders import HERE, RUNS
 from benchmarks.quality.sheets import cutout_sheet, shared_region, source_sheet
 from gsanet import Segmenter, open_clip
+from gsanet.model_files.models import PACKAGED_ENCODER, find_model
 from gsanet.results.render.renderer import Renderer
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import atomic_write, make_folder, write_text
@@ -35,7 +36,6 @@ from gsanet.utils.text_files import read_text
 from gsanet.video.clip import DEFAULT_FPS
 from gsanet.video.images.io import write_image
 from gsanet.video.resize import limited_size
-from gsanet.weights.models import PACKAGED_ENCODER, find_model
 
 CLIPS = HERE / "blind_clips.tsv"
 FRAMES, LONG_SIDE = 48, 640

@@ -29,13 +29,13 @@ from benchmarks.quality.scores import ALPHA_ERRORS, FAULTS, FLASHES, HOLDERS, KE
 from benchmarks.quality.sets import HELD_OUT_MODEL, HELD_OUT_SETS, PUBLIC_SETS, SETS
 from gsanet import Segmenter
 from gsanet.evaluation.compare import bootstrap
+from gsanet.model_files.models import find_model
+from gsanet.model_files.packaged import find_weights
 from gsanet.runtime.load import load_runtime
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder, write_text
 from gsanet.utils.locks import FOREVER, hold_lock
-from gsanet.weights.models import find_model
-from gsanet.weights.packaged import find_weights
 
 RIGHT, BAD = 90, 80
 

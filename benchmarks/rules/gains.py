@@ -25,9 +25,9 @@ from benchmarks.quality.sets import SETS, Clip
 from benchmarks.rules.places import RULES
 from benchmarks.rules.switches import switchable
 from gsanet import Segmenter
+from gsanet.model_files.models import packaged_models
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
-from gsanet.weights.models import packaged_models
 
 MIN_GAIN = 1
 """A smaller change of a clip's score is neither a gain nor a loss."""

@@ -15,11 +15,11 @@ import pytest
 import torch
 
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import load_model, load_saliency
+from gsanet.model_files.transfer import init_from_checkpoint
 from gsanet.runtime.interface import NetworkInput
 from gsanet.training.config import load_config
 from gsanet.video.images.io import write_mask, write_rgb
-from gsanet.weights.checkpoint import load_model, load_saliency
-from gsanet.weights.transfer import init_from_checkpoint
 from worlds import make_world
 
 pytestmark = [pytest.mark.fake_networks, pytest.mark.filterwarnings("ignore:.*found in sys.modules")]

@@ -8,8 +8,8 @@ from safetensors.torch import load_file
 
 from gsanet.model.config import variant
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files.checkpoint import load_model, load_saliency, read_header, save_model
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_model, load_saliency, read_header, save_model
 
 SMALL = {
     "channels": 8,
@@ -68,7 +68,7 @@ def test_packaged_weights_are_found_by_name(gsanet, weights, tmp_path, monkeypat
     def average_of(files):
         raise GsanetError(" and ".join(file.name for file in files))
 
-    monkeypatch.setattr("gsanet.weights.average.average_of", average_of)
+    monkeypatch.setattr("gsanet.model_files.average.average_of", average_of)
     command = ("average", "lite", weights(GSANet), "-o", tmp_path / "mean.safetensors")
     assert gsanet(*command) == (1, "", f"gsanet: lite.safetensors and {weights(GSANet).name}\n")
 

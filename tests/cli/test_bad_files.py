@@ -8,6 +8,7 @@ from safetensors import safe_open
 from safetensors.numpy import save_file
 
 from gsanet.evaluation.result import Result, SequenceResult
+from gsanet.model_files.header import read_header
 from gsanet.prepare.coco import _decode
 from gsanet.runtime.onnx.metadata import OnnxMetadata
 from gsanet.runtime.onnx.weights import read_arrays
@@ -15,7 +16,6 @@ from gsanet.segment.options import Options
 from gsanet.training.config import load_config
 from gsanet.training.run_folder import list_runs
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.header import read_header
 
 
 def saved_result(path, **changes):

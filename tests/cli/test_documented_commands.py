@@ -16,9 +16,9 @@ import typer
 import gsanet as package
 from gsanet.cli.app import app
 from gsanet.evaluation import profile
+from gsanet.model_files.packaged import find_weights
 from gsanet.segment import segmenter
 from gsanet.video.images.io import write_mask, write_rgb
-from gsanet.weights.packaged import find_weights
 
 ROOT = Path(__file__).parents[2]
 PAGES = {page.stem: page.read_text() for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md")))}

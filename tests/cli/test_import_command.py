@@ -5,9 +5,9 @@ import torch
 
 from gsanet.model.config import VARIANTS, GSANetConfig
 from gsanet.model.network import SaliencyNet
+from gsanet.model_files.checkpoint import load_saliency, read_header
+from gsanet.model_files.published import published_names
 from gsanet.runtime.cost import ModelCost
-from gsanet.weights.checkpoint import load_saliency, read_header
-from gsanet.weights.published import published_names
 
 
 @pytest.fixture

@@ -6,10 +6,10 @@ import pytest
 
 from gsanet.data.flow_info import flow_command
 from gsanet.evaluation.benchmark import open_segmenter
+from gsanet.model_files.packaged import check_onnx_file
 from gsanet.runtime.onnx.session import OnnxSession
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.shell import quote_argument
-from gsanet.weights.packaged import check_onnx_file
 
 NAME = "my $HOME"
 
@@ -23,7 +23,7 @@ def test_export(load, tiny_weights, tmp_path):
 
 
 def test_flow(tiny_model, tmp_path, caplog):
-    from gsanet.weights.checkpoint import save_model
+    from gsanet.model_files.checkpoint import save_model
 
     command = f"`gsanet flow {quote_argument(tmp_path / NAME)} --method raft-large`"
     assert flow_command(tmp_path / NAME) == command

@@ -8,8 +8,8 @@ import pytest
 import torch
 
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import save_model
 from gsanet.video.images.io import write_mask, write_rgb
-from gsanet.weights.checkpoint import save_model
 from tiny import TINY
 
 pytestmark = pytest.mark.fake_networks

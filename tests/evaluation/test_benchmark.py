@@ -12,11 +12,11 @@ from gsanet.data.flow_folder import fill_flow
 from gsanet.evaluation import evaluate
 from gsanet.evaluation.benchmark import benchmark, open_segmenter
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import save_model
 from gsanet.segment.motion import flow_source
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.images.io import read_mask, write_ids, write_mask
-from gsanet.weights.checkpoint import save_model
 
 pytestmark = pytest.mark.fake_networks
 

@@ -12,8 +12,8 @@ from torchvision.models.optical_flow import Raft_Large_Weights, Raft_Small_Weigh
 
 from gsanet.flow import flow_method
 from gsanet.flow.raft import build_raft, load_raft
+from gsanet.model_files.state_dict import is_batch_counter
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.state_dict import is_batch_counter
 
 
 @pytest.fixture(scope="module")

@@ -12,10 +12,10 @@ from torch import nn
 from gsanet.model.backbone import TESTED, build_backbone
 from gsanet.model.config import GSANetConfig
 from gsanet.model.network import SaliencyNet
+from gsanet.model_files import imagenet as backbone_module
+from gsanet.model_files.imagenet import load_imagenet
+from gsanet.model_files.published import DINOV2, published_names
 from gsanet.utils.errors import GsanetError
-from gsanet.weights import imagenet as backbone_module
-from gsanet.weights.imagenet import load_imagenet
-from gsanet.weights.published import DINOV2, published_names
 
 TINY = "test_efficientnet"
 

@@ -7,7 +7,7 @@ import torch
 from gsanet.model.config import variant
 from gsanet.model.edges import EdgeHead
 from gsanet.model.network import GSANet, SaliencyNet, resize_logits
-from gsanet.weights.transfer import init_from_checkpoint
+from gsanet.model_files.transfer import init_from_checkpoint
 
 
 def random_image(height, width):

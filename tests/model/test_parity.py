@@ -8,7 +8,7 @@ import pytest
 import torch
 
 from gsanet.model.network import GSANet, resize_logits
-from gsanet.weights.published import import_published
+from gsanet.model_files.published import import_published
 
 FOLDER = Path(__file__).parent / "parity"
 

@@ -4,8 +4,8 @@ import pytest
 import torch
 from torch import nn
 
+from gsanet.model_files.checkpoint import load_model, save_model
 from gsanet.training.losses import total_loss
-from gsanet.weights.checkpoint import load_model, save_model
 
 SMALL = {"channels": 16, "clusters": 6, "neighbours": 3, "iterations": 2, "head_dim": 8, "size": 96}
 """Small sizes for the layers after the backbone."""

@@ -14,8 +14,8 @@ from pathlib import Path
 import torch
 from PIL import Image
 
+from gsanet.model_files.checkpoint import save_model
 from gsanet.video import VideoWriter
-from gsanet.weights.checkpoint import save_model
 from tiny import moving_square
 
 COMMANDS = {

@@ -17,12 +17,12 @@ import torch
 from make_runs import RECIPE, STEPS, make_data, register_backbone
 
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files.checkpoint import load_any
 from gsanet.training import loop
 from gsanet.training.config import TrainingConfig, load_config
 from gsanet.training.pretrain import pretrain
 from gsanet.training.run_folder import list_runs
 from gsanet.training.train_stage import train
-from gsanet.weights.checkpoint import load_any
 
 RELEASED = Path(__file__).parent
 RELEASES = ("f62eafd", "6fc2cfd")

@@ -4,12 +4,12 @@ import numpy as np
 import pytest
 
 from gsanet import open_clip, sample_clip
+from gsanet.model_files.models import PACKAGED_ENCODER
+from gsanet.model_files.protobuf import parse_model
 from gsanet.runtime.onnx.int8_encoder import multiply_in_int8
 from gsanet.runtime.onnx.providers import new_session
 from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.video.resize import resize
-from gsanet.weights.models import PACKAGED_ENCODER
-from gsanet.weights.protobuf import parse_model
 
 pytestmark = pytest.mark.process
 

@@ -9,6 +9,8 @@ import torch
 
 import gsanet
 from gsanet import open_clip
+from gsanet.model_files.models import TrackerFiles
+from gsanet.model_files.protobuf import parse_model, read_metadata
 from gsanet.runtime import torch_refiner
 from gsanet.runtime.devices import Devices
 from gsanet.runtime.onnx.metadata import REFINER_KEY
@@ -20,8 +22,6 @@ from gsanet.segment.networks.merged_patches import single_patches
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
-from gsanet.weights.models import TrackerFiles
-from gsanet.weights.protobuf import parse_model, read_metadata
 from real_networks import LITE
 
 ASSETS = Path(gsanet.__file__).parent / "assets"

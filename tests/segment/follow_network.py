@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import numpy as np
 
+from gsanet.model_files.models import TrackerFiles
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.tracker import Tracker
 from gsanet.video.resize import resize
-from gsanet.weights.models import TrackerFiles
 
 SIZE = (96, 160)
 TROUSERS = (20, 20, 230)

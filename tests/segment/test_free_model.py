@@ -16,6 +16,7 @@ import pytest
 import gsanet
 from gsanet import GsanetError, Segmenter
 from gsanet.evaluation import region_similarity
+from gsanet.model_files.models import packaged_model
 from gsanet.runtime.load import has_free_weights
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.graph import observe_calls
@@ -26,7 +27,6 @@ from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.presets import preset
 from gsanet.serve.jobs.sample import sample_results
-from gsanet.weights.models import packaged_model
 from tiny_transformers import save_sam2
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "serve"))
@@ -44,9 +44,7 @@ def segmenter():
 def commercial_package(tmp_path, monkeypatch):
     """New processes import a copy of gsanet without the files that docs/licenses.md names."""
     package = shutil.copytree(Path(gsanet.__file__).parent, tmp_path / "site" / "gsanet")
-    for pattern in ("*.onnx", "*.json", "*.safetensors"):
-        for file in (package / "weights").rglob(pattern):
-            file.unlink()
+    shutil.rmtree(package / "weights")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site"), prepend=os.pathsep)
 
 
@@ -207,7 +205,7 @@ def test_only_its_own_files_have_free_weights(tmp_path):
 
 @pytest.mark.parametrize("model", ["free", "lite"])
 def test_a_model_on_the_hub_has_the_license_of_its_file(model, monkeypatch):
-    monkeypatch.setattr("gsanet.weights.packaged._download", lambda _: packaged_model(model).gsanet)
+    monkeypatch.setattr("gsanet.model_files.packaged._download", lambda _: packaged_model(model).gsanet)
     assert has_free_weights("owner/name") == (model == "free")
 
 

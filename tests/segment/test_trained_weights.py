@@ -10,6 +10,8 @@ from safetensors.numpy import load_file, save_file
 
 from fake_networks import FakeGSANet, FakeTracker
 from gsanet import Segmenter
+from gsanet.model_files.fine_tuning import MASK_HEAD, file_chooses_object
+from gsanet.model_files.models import packaged_model
 from gsanet.results.clip_folder import segment_clip
 from gsanet.results.correct.folder import correct_results
 from gsanet.results.resume.clip_jobs import plan_clips
@@ -18,8 +20,6 @@ from gsanet.runtime.onnx.export import export_weights
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.video.images.io import read_mask, write_mask, write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
-from gsanet.weights.fine_tuning import MASK_HEAD, file_chooses_object
-from gsanet.weights.models import packaged_model
 from tiny import moving_square
 
 
@@ -54,7 +54,7 @@ def test_the_stand_in_of_the_benchmarks_behaves_like_lite():
 
 
 def test_models_in_memory_behave_like_their_files(tiny_model):
-    from gsanet.weights.checkpoint import load_model
+    from gsanet.model_files.checkpoint import load_model
 
     assert Segmenter(tiny_model).runtime.chooses_object
     assert not Segmenter(load_model(packaged_model("lite").gsanet)).runtime.chooses_object

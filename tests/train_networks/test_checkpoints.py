@@ -9,6 +9,7 @@ import torch
 import train_networks
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
+from gsanet.model_files.models import packaged_model
 from gsanet.runtime.onnx.metadata import REFINER_INPUTS
 from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.torch_refiner import MaskDecoder
@@ -18,7 +19,6 @@ from gsanet.segment.propagation.memory import CELLS
 from gsanet.segment.propagation.network import INPUTS as PROPAGATION_INPUTS
 from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.models import packaged_model
 from train_networks.checkpoint import NETWORKS, Checkpoints
 from train_networks.detector.network import FEATURES
 from train_networks.export import export_networks, exported_model, file_of

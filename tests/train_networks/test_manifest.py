@@ -8,9 +8,9 @@ from safetensors.torch import load_file
 
 import train_networks
 from gsanet.model.backbone import build_backbone
-from gsanet.weights.header import read_header
-from gsanet.weights.imagenet import load_imagenet
-from gsanet.weights.models import PACKAGED_ENCODER, packaged_model
+from gsanet.model_files.header import read_header
+from gsanet.model_files.imagenet import load_imagenet
+from gsanet.model_files.models import PACKAGED_ENCODER, packaged_model
 from train_networks.labels.credits import CREDITS_PAGE, format_credits
 from train_networks.labels.free_images import CREDITS, read_credits
 from train_networks.run import sha256

@@ -15,11 +15,11 @@ from safetensors.torch import load_file
 
 import train_networks
 from gsanet import Segmenter
+from gsanet.model_files.models import packaged_model
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.locks import hold_lock
-from gsanet.weights.models import packaged_model
 from train_networks import loop
 from train_networks.checkpoint import NETWORKS
 from train_networks.labels.records import write_records

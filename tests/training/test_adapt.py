@@ -5,11 +5,11 @@ import pytest
 import torch
 
 from gsanet import Segmenter
+from gsanet.model_files.checkpoint import load_model
 from gsanet.training.adapt import adapt, sample_chunks, write_sequence
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip
-from gsanet.weights.checkpoint import load_model
 
 
 def test_long_clip_gives_chunks_over_its_length(tiny_frames, monkeypatch):

@@ -13,11 +13,11 @@ from gsanet.model.backbone import Backbone
 from gsanet.model.config import GSANetConfig
 from gsanet.model.frozen_encoder import DINOv2, Hiera
 from gsanet.model.network import GSANet, normalize
+from gsanet.model_files.checkpoint import load_model, save_model
+from gsanet.model_files.frozen import FOLDER_VARIABLE, load_frozen_encoders
 from gsanet.training.feature_cache import cache_features
 from gsanet.training.pretrain import pretrain
 from gsanet.training.train_stage import train
-from gsanet.weights.checkpoint import load_model, save_model
-from gsanet.weights.frozen import FOLDER_VARIABLE, load_frozen_encoders
 from worlds import load_recipe
 
 FROZEN = 'model.frozen_encoders=["dinov2-small"]'

@@ -6,11 +6,11 @@ from dataclasses import replace
 from gsanet.data.flow_folder import fill_flow
 from gsanet.data.flow_info import trained_flow
 from gsanet.model.network import GSANet
+from gsanet.model_files.header import read_header
 from gsanet.training import train_stage
 from gsanet.training.pretrain import PretrainStage
 from gsanet.training.train_stage import TrainStage, train
 from gsanet.utils.shell import quote_argument
-from gsanet.weights.header import read_header
 from worlds import load_recipe
 
 

@@ -6,13 +6,13 @@ import pytest
 
 from gsanet import Segmenter
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files import transfer
+from gsanet.model_files.checkpoint import save_model
+from gsanet.model_files.header import read_header
 from gsanet.training.config import load_config
 from gsanet.training.pretrained_model import adopt_model
 from gsanet.training.train_stage import train
 from gsanet.utils.errors import GsanetError
-from gsanet.weights import transfer
-from gsanet.weights.checkpoint import save_model
-from gsanet.weights.header import read_header
 from tiny import TINY
 
 FROZEN = replace(TINY, frozen_encoders=("dinov2-packaged",), vote=True, references=2)
@@ -34,7 +34,7 @@ def test_fine_tuning_takes_the_model_of_the_weights_except_for_explicit_settings
 
 def test_base_starts_from_stage_one_with_other_encoders(world, tmp_path, monkeypatch):
     """The second encoder adds trained features to the first fusion, which the recipe would cache."""
-    for module in (transfer.__name__, "gsanet.weights.checkpoint"):
+    for module in (transfer.__name__, "gsanet.model_files.checkpoint"):
         monkeypatch.setattr(f"{module}.load_frozen_encoders", lambda _: None)
     config = replace(TINY, frozen_encoders=("dinov2-small", "hiera-small"))
     save_model(SaliencyNet(config), start := tmp_path / "start.safetensors")

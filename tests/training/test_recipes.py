@@ -11,12 +11,12 @@ from typer.testing import CliRunner
 
 from gsanet.cli.app import app
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import load_any
+from gsanet.model_files.packaged import find_weights
+from gsanet.model_files.transfer import init_from_checkpoint
 from gsanet.training.config import load_config
 from gsanet.training.recipes import find_recipe, packaged_recipes, read_with_parents
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_any
-from gsanet.weights.packaged import find_weights
-from gsanet.weights.transfer import init_from_checkpoint
 
 NAMES = [
     "ablation",

@@ -13,13 +13,13 @@ from typer.testing import CliRunner
 from gsanet.cli.app import app
 from gsanet.data.sample import collate
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import load_model, load_saliency, read_header
 from gsanet.segment.networks.references import reference_indices
 from gsanet.training import train_stage
 from gsanet.training.batches import learning_rate, samples_of_step
 from gsanet.training.pretrain import pretrain
 from gsanet.training.train_stage import TrainStage, train
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_model, load_saliency, read_header
 from worlds import load_recipe
 
 # A step that changes only the statistics of batch norms.

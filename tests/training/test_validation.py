@@ -5,8 +5,8 @@ import torch
 from safetensors.torch import load_file
 
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import save_model
 from gsanet.training.train_stage import TrainStage
-from gsanet.weights.checkpoint import save_model
 from worlds import load_recipe
 
 

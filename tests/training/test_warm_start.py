@@ -11,10 +11,10 @@ from safetensors.torch import load_file
 from gsanet import GsanetError
 from gsanet.model.layers import conv_bn
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import save_model
+from gsanet.model_files.transfer import init_from_checkpoint
 from gsanet.training import warm_start
 from gsanet.training.train_stage import train
-from gsanet.weights.checkpoint import save_model
-from gsanet.weights.transfer import init_from_checkpoint
 from tiny import TINY
 from worlds import load_recipe
 

@@ -12,11 +12,11 @@ from numpy.typing import NDArray
 from sklearn.linear_model import LogisticRegression
 
 from gsanet import Segmenter
+from gsanet.model_files.models import Model
 from gsanet.segment.engine.evidence import Evidence
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 from gsanet.utils.types import Maps
-from gsanet.weights.models import Model
 from train_networks.choice.real_clips import ClipWithBoxes, ClipWithMasks, key_frames
 from train_networks.choice.rendered_clips import RenderedClip
 from train_networks.pool import Pool

@@ -3,8 +3,8 @@
 python -m train_networks.labels.credits
 """
 
+from gsanet.model_files.models import packaged_model
 from gsanet.utils.files import write_text
-from gsanet.weights.models import packaged_model
 from train_networks.labels.free_images import Credit, read_credits
 from train_networks.labels.free_videos import REPOSITORY, read_video_names
 

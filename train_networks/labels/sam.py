@@ -5,11 +5,11 @@ import numpy as np
 import torch
 from transformers import Sam2Config, Sam2Model
 
+from gsanet.model_files.packaged import SAM2_REPOSITORY
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import resize
-from gsanet.weights.packaged import SAM2_REPOSITORY
 from train_networks.labels.detr import Box, box_iou, mask_box
 from train_networks.labels.inference import call, on_device, predict
 

@@ -8,7 +8,7 @@ import torch
 from numpy.random import Generator
 from torch import Tensor, nn
 
-from gsanet.weights.models import Model
+from gsanet.model_files.models import Model
 from train_networks.clips.library import Library
 from train_networks.matting.loss import Batch, losses_of, scores_of
 from train_networks.matting.samples import render_crops

@@ -8,6 +8,7 @@ from numpy.random import Generator
 from numpy.typing import NDArray
 
 from gsanet.flow.dis import DISFlow
+from gsanet.model_files.models import Model, TrackerFiles
 from gsanet.runtime.devices import CPU
 from gsanet.segment.motion.frames import FrameInfo, Keyframe
 from gsanet.segment.networks.load import load_propagation, load_tracker
@@ -17,7 +18,6 @@ from gsanet.segment.propagation.network import PropagationNetwork
 from gsanet.segment.propagation.propagator import Propagator
 from gsanet.utils.types import ImageArray, Place
 from gsanet.video.resize import resize
-from gsanet.weights.models import Model, TrackerFiles
 from train_networks.clips.cutouts import NATURAL, PLAIN
 from train_networks.clips.library import Library
 from train_networks.clips.shots import draw_clip

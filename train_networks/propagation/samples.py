@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 
 from gsanet.flow.warping import warp
+from gsanet.model_files.models import TrackerFiles
 from gsanet.runtime.devices import CPU
 from gsanet.segment.motion.camera import CameraTracker
 from gsanet.segment.networks.load import load_tracker
@@ -17,7 +18,6 @@ from gsanet.segment.propagation.memory import STRIDE, centroid, remember
 from gsanet.utils.masks import eroded, object_mask, random_pixel
 from gsanet.utils.types import Place
 from gsanet.video.resize import resize
-from gsanet.weights.models import TrackerFiles
 from train_networks.clips.cutouts import PLAIN
 from train_networks.clips.library import Library, reader_of
 from train_networks.clips.shots import draw_clip

@@ -9,8 +9,8 @@ from torch import Tensor
 
 from gsanet.model.config import GSANetConfig
 from gsanet.model.mask_refiner import PATCH, MaskRefiner, Memory, RefinerOutput
+from gsanet.model_files.models import packaged_model
 from gsanet.runtime.torch_refiner import load_refiner
-from gsanet.weights.models import packaged_model
 from train_networks.detector.network import Detector, Patches
 from train_networks.maps import resized
 

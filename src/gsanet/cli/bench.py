@@ -11,9 +11,9 @@ from gsanet.cli.app import add_options, app, command, parameters_of
 from gsanet.cli.choices import SAVES, STAGES, choice
 from gsanet.cli.help import Group, examples
 from gsanet.cli.train import loading_progress, read_recipe
+from gsanet.model_files.models import DEFAULT_MODEL, model_for
 from gsanet.results.report_files import write_report_file
 from gsanet.segment.presets import DEFAULT_QUALITY
-from gsanet.weights.models import DEFAULT_MODEL, model_for
 
 bench = typer.Typer(rich_markup_mode=None)
 app.add_typer(bench, name="bench")

@@ -7,7 +7,7 @@ import typer
 
 from gsanet.cli import options as opt
 from gsanet.cli.app import command
-from gsanet.weights.models import DEFAULT_MODEL
+from gsanet.model_files.models import DEFAULT_MODEL
 
 
 @command("gsanet app", "gsanet app holiday.mp4")

@@ -8,9 +8,9 @@ import typer
 from gsanet.cli import options as opt
 from gsanet.cli.app import command
 from gsanet.cli.stopping import handle_stop
+from gsanet.model_files.models import DEFAULT_MODEL
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.startup import stop_signal
-from gsanet.weights.models import DEFAULT_MODEL
 
 
 @command(

@@ -7,8 +7,8 @@ import typer
 
 from gsanet.cli import options as opt
 from gsanet.cli.app import command
+from gsanet.model_files.models import DEFAULT_MODEL
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.models import DEFAULT_MODEL
 
 CLIP = 60
 """Number of frames over which ``gsanet info`` averages the cost of the references."""
@@ -79,9 +79,9 @@ def export(
         out: Folder for the file, or the file.
         licence: License of the weights, for the metadata of the file.
     """
+    from gsanet.model_files.packaged import find_weights, license_of
     from gsanet.runtime.onnx.export import export_weights
     from gsanet.runtime.onnx.metadata import ModelCardInfo
-    from gsanet.weights.packaged import find_weights, license_of
 
     name = Path(model).name
     with find_weights(model) as file:
@@ -101,8 +101,8 @@ def import_checkpoint(checkpoint: Annotated[Path, typer.Argument(metavar="FILE")
     Args:
         checkpoint: A .pth file of the paper's code, from training or pretraining.
     """
-    from gsanet.weights.checkpoint import save_model
-    from gsanet.weights.published import import_published
+    from gsanet.model_files.checkpoint import save_model
+    from gsanet.model_files.published import import_published
 
     model, report = import_published(checkpoint)
     info = {"imported_from": checkpoint.name, "used": report.used, "unused": list(report.unused)}

@@ -16,12 +16,12 @@ from gsanet.cli.choices import SAVES, choice
 from gsanet.cli.help import CUTOUT, FRAMES, MANY_CLIPS, RESULTS
 from gsanet.cli.progress import MAX_NAMES, frame_progress, print_viewers, result_line
 from gsanet.cli.stopping import handle_stop, how_to_continue
+from gsanet.model_files.models import DEFAULT_MODEL
 from gsanet.results.render.edits import Edits
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.input_files import check_not_input, protect_inputs
 from gsanet.utils.paths import is_url
 from gsanet.utils.shell import quote_argument
-from gsanet.weights.models import DEFAULT_MODEL
 
 if TYPE_CHECKING:
     from gsanet.video.inputs.clip_spec import ClipSpec

@@ -8,10 +8,10 @@ import typer
 from gsanet.cli import options as opt
 from gsanet.cli.app import add_options, app, command
 from gsanet.cli.commands import register
+from gsanet.model_files.models import DEFAULT_MODEL
 from gsanet.serve.jobs.limits import Limits
 from gsanet.utils.errors import Interrupted
 from gsanet.utils.startup import stop_signal
-from gsanet.weights.models import DEFAULT_MODEL
 
 WHERE = "Where"
 """Heading in the help."""

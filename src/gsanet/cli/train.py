@@ -11,10 +11,10 @@ from gsanet.cli.app import add_options, command, parameters_of
 from gsanet.cli.choices import ACCELERATORS, choice
 from gsanet.cli.help import MACHINE
 from gsanet.cli.options import Model, WeightsFile
+from gsanet.model_files.models import DEFAULT_MODEL
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.input_files import check_not_input
 from gsanet.utils.startup import stop_signal
-from gsanet.weights.models import DEFAULT_MODEL
 
 Out = Annotated[
     Path, typer.Option("--out", "-o", help="Folder of the run. An existing run is resumed.", metavar="FOLDER")
@@ -124,8 +124,8 @@ def train(
         pretrained: Weights to start from: best.safetensors of a `gsanet pretrain`, or a trained model, such as lite
             (inside the package).
     """
+    from gsanet.model_files.packaged import find_weights
     from gsanet.training.train_stage import train as run
-    from gsanet.weights.packaged import find_weights
 
     with find_weights(pretrained) if pretrained else nullcontext() as file:
         _run_stage(run, out, quiet, options, pretrained=file, fixed=_fixed_model_settings(options))
@@ -234,11 +234,11 @@ def average(models: Annotated[list[str], typer.Argument(metavar="MODEL")], outpu
 
     from gsanet.data.flow_info import trained_flow
     from gsanet.model.network import GSANet
+    from gsanet.model_files.average import average_of
+    from gsanet.model_files.checkpoint import save_model
+    from gsanet.model_files.header import read_header
+    from gsanet.model_files.packaged import find_weights
     from gsanet.video.inputs.clip_spec import expand_patterns
-    from gsanet.weights.average import average_of
-    from gsanet.weights.checkpoint import save_model
-    from gsanet.weights.header import read_header
-    from gsanet.weights.packaged import find_weights
 
     models = expand_patterns(models)
     with ExitStack() as stack:
@@ -274,12 +274,12 @@ def adapt(
     """
     import torch
 
+    from gsanet.model_files.checkpoint import save_model
+    from gsanet.model_files.fine_tuning import file_chooses_object
+    from gsanet.model_files.packaged import find_weights
     from gsanet.training.adapt import adapt as adapt_model
     from gsanet.training.adapt import work_folder
     from gsanet.video.inputs.find_clips import find_clips
-    from gsanet.weights.checkpoint import save_model
-    from gsanet.weights.fine_tuning import file_chooses_object
-    from gsanet.weights.packaged import find_weights
 
     search = find_clips(clips)
     if problems := search.missing or ([] if search.clips else search.skipped or ["there is no clip"]):

@@ -10,10 +10,10 @@ from typing import Any
 
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.migrations.weights import migrate_training_info
+from gsanet.model_files.file_hash import hash_weights
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 from gsanet.utils.shell import quote_argument
-from gsanet.weights.file_hash import hash_weights
 
 FILE = "flow.json"
 UNKNOWN = "unknown method"

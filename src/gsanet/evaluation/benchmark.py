@@ -17,6 +17,8 @@ from gsanet.evaluation.objects import keep_largest
 from gsanet.evaluation.protocols import protocol
 from gsanet.flow.dis import DIS_METHODS
 from gsanet.flow.methods import METHODS
+from gsanet.model_files.header import read_header
+from gsanet.model_files.packaged import find_weights
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.input_files import protect_inputs
@@ -24,8 +26,6 @@ from gsanet.utils.limits import MAX_FLOW_SIDE
 from gsanet.utils.shell import quote_argument
 from gsanet.video.images.io import open_image, write_ids, write_mask
 from gsanet.video.readers.image_folder import ImageFolder
-from gsanet.weights.header import read_header
-from gsanet.weights.packaged import find_weights
 
 if TYPE_CHECKING:
     from gsanet.segment.options import Quality

@@ -18,10 +18,10 @@ from torchvision.models.optical_flow.raft import CorrBlock
 
 from gsanet.flow.base import FlowMethod, Pair, require_pair
 from gsanet.flow.color_wheel import Flow
+from gsanet.model_files.state_dict import load_tensors, read_state_dict
 from gsanet.utils.device import autocast, choose_device, device_lock
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.types import ImageArray
-from gsanet.weights.state_dict import load_tensors, read_state_dict
 
 ITERATIONS = 12
 """Refinement iterations, torchvision's default."""
@@ -223,7 +223,8 @@ def _load_weights(network: nn.Module, file: Path, expected: str) -> None:
     """Loads the weights in *file* into *network*.
 
     Args:
-        file: as in :func:`~gsanet.weights.state_dict.read_state_dict`. The prefix ``module.`` of multi-GPU training is
+        file: as in :func:`~gsanet.model_files.state_dict.read_state_dict`. The prefix ``module.``
+        of multi-GPU training is
             removed.
         expected: description of the right file, for error messages.
 

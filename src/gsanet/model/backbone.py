@@ -95,7 +95,7 @@ def build_shallow_backbone(name: str) -> Backbone:
 
 
 def build_backbone(name: str, norm_eps: float | None = None) -> Backbone:
-    """Creates an encoder with random weights. :func:`gsanet.weights.imagenet.load_imagenet` loads trained ones.
+    """Creates an encoder with random weights. :func:`gsanet.model_files.imagenet.load_imagenet` loads trained ones.
 
     Args:
         name: ``mit_b0`` .. ``mit_b5`` (SegFormer's encoder) or a timm model with feature maps. Tested families are in

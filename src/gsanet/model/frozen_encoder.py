@@ -19,7 +19,7 @@ _PACKAGED_NORMALIZATION = ((0.5, 0.5, 0.5), (0.5, 0.5, 0.5))
 class FrozenEncoder(nn.Module):
     """Pretrained network that training never changes. Checkpoints store its name, and not its weights.
 
-    It starts with random weights. :func:`gsanet.weights.frozen.load_frozen_encoders` loads the pretrained ones.
+    It starts with random weights. :func:`gsanet.model_files.frozen.load_frozen_encoders` loads the pretrained ones.
 
     Args:
         name: in :data:`~gsanet.model.config.ENCODER_ARCHITECTURES`.

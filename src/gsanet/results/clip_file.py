@@ -12,6 +12,7 @@ from typing import Any, Unpack, cast
 import numpy as np
 from PIL import Image
 
+from gsanet.model_files.models import DEFAULT_MODEL
 from gsanet.results.render.edits import Changes, Edits, split_changes
 from gsanet.results.render.framing import choose_crop
 from gsanet.results.render.renderer import Renderer
@@ -42,7 +43,6 @@ from gsanet.video.readers.memory import image_clip, to_frames, to_image
 from gsanet.video.readers.single_frame import as_photo
 from gsanet.video.trim import TimeRange
 from gsanet.video.writers.metadata import print_resolution
-from gsanet.weights.models import DEFAULT_MODEL
 
 
 def is_output_file(out: str | os.PathLike[str]) -> bool:

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Unpack
 
+from gsanet.model_files.packaged import MATTING_VARIABLE
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.render.edits import EditChanges, Edits
 from gsanet.results.render.framing import Crop
@@ -32,7 +33,6 @@ from gsanet.video.clip import Clip, Frame
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.trim import TimeRange, TrimmedClip, parse_time
 from gsanet.video.writers.photo import IMAGE_FORMATS
-from gsanet.weights.packaged import MATTING_VARIABLE
 
 log = logging.getLogger("gsanet")
 

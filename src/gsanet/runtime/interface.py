@@ -9,8 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from gsanet.model.config import GSANetConfig
+from gsanet.model_files.models import Model
 from gsanet.runtime.devices import CPU, Devices
-from gsanet.weights.models import Model
 
 RuntimeName = Literal["auto", "torch", "onnx"]
 Precision = Literal["auto", "float32", "bfloat16", "int8"]
@@ -52,11 +52,11 @@ class Runtime(ABC):
     precision: str
     """``float32``, ``bfloat16`` or ``int8``."""
     weights: str = ""
-    """Hash of the weights (:func:`gsanet.weights.file_hash.hash_weights`). Empty if they come from no file."""
+    """Hash of the weights (:func:`gsanet.model_files.file_hash.hash_weights`). Empty if they come from no file."""
     networks_of: Model | None = None
     """The model whose other networks run beside it. None: a packaged one, by the license of its weights."""
     chooses_object: bool = False
-    """Whether its map says what the object is (:func:`gsanet.weights.fine_tuning.chooses_object`)."""
+    """Whether its map says what the object is (:func:`gsanet.model_files.fine_tuning.chooses_object`)."""
     config: GSANetConfig
     batch: int
     """Best batch size for :meth:`__call__`."""

@@ -19,6 +19,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
 from gsanet.migrations.fixed_size_export import open_fixed_size_export, step_file
+from gsanet.model_files.file_hash import hash_weights
+from gsanet.model_files.fine_tuning import file_chooses_object
+from gsanet.model_files.header import read_config
+from gsanet.model_files.models import DEFAULT_MODEL, find_model
+from gsanet.model_files.packaged import find_weights
+from gsanet.model_files.protobuf import read_metadata
 from gsanet.runtime.allocator import give_back_freed_memory, share_freed_memory
 from gsanet.runtime.devices import Devices, choose_devices, has_gpu, has_torch, torch_has_gpu
 from gsanet.runtime.interface import Runtime, RuntimeName
@@ -36,12 +42,6 @@ from gsanet.utils.extras import install_hint
 from gsanet.utils.paths import cache_folder
 from gsanet.utils.text_files import parse_json
 from gsanet.utils.version import __version__
-from gsanet.weights.file_hash import hash_weights
-from gsanet.weights.fine_tuning import file_chooses_object
-from gsanet.weights.header import read_config
-from gsanet.weights.models import DEFAULT_MODEL, find_model
-from gsanet.weights.packaged import find_weights
-from gsanet.weights.protobuf import read_metadata
 
 if TYPE_CHECKING:
     from gsanet.model.network import GSANet
@@ -210,7 +210,7 @@ def _open_onnx(file: Path, devices: Devices, precision: str, has_graph: bool) ->
             raise GsanetError(
                 f"{file} has another structure than the packaged models and needs PyTorch: {INSTALL_TORCH}"
             )
-        from gsanet.weights.checkpoint import load_model
+        from gsanet.model_files.checkpoint import load_model
 
         return exported_session(load_model(file), file.name, devices)
     if has_graph and precision == "int8" and not has_int8_dot_product():
@@ -225,8 +225,8 @@ def exported_session(model: GSANet, name: str, devices: Devices) -> OnnxSession:
     Args:
         name: display name of the model.
     """
+    from gsanet.model_files.state_dict import fingerprint
     from gsanet.runtime.onnx.export import export_onnx
-    from gsanet.weights.state_dict import fingerprint
 
     file = cache_folder() / "onnx" / f"{fingerprint(model)}-gsanet{__version__}.onnx"
     if not file.is_file():
@@ -238,7 +238,7 @@ def exported_session(model: GSANet, name: str, devices: Devices) -> OnnxSession:
 def _open_torch(file: Path, device: str, precision: str) -> Runtime:
     if not has_torch():
         raise GsanetError(f"this device, bfloat16 and the runtime torch need PyTorch: {INSTALL_TORCH}")
-    from gsanet.weights.checkpoint import load_model
+    from gsanet.model_files.checkpoint import load_model
 
     model = load_model(file)
     loaded = make_runtime(model, device, precision)

@@ -14,13 +14,13 @@ from torch import Tensor, nn
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.mask_refiner import PATCH, MaskRefiner, Memory
 from gsanet.model.network import normalize
+from gsanet.model_files.models import TrackerFiles
+from gsanet.model_files.state_dict import load_tensors
 from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.runtime.onnx.weights import read_refiner
 from gsanet.utils.device import locks_device
 from gsanet.utils.errors import GsanetError, error_reason
-from gsanet.weights.models import TrackerFiles
-from gsanet.weights.state_dict import load_tensors
 
 
 class ImageEncoder(nn.Module):

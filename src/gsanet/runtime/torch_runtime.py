@@ -11,12 +11,12 @@ import torch
 from torch import Tensor, nn
 
 from gsanet.model.network import GSANet, ReferenceFeatures
+from gsanet.model_files.fine_tuning import MASK_HEAD, chooses_object
 from gsanet.runtime.devices import CPU, Devices
 from gsanet.runtime.fuse import fold_batch_norms
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime, Timer
 from gsanet.runtime.precision import choose_precision, compute_in_float32
 from gsanet.utils.device import autocast, choose_device, locks_device
-from gsanet.weights.fine_tuning import MASK_HEAD, chooses_object
 
 _ENTRY = re.compile(
     r"(rgb|flow)\.backbone\.encoder\.(conv_stem|blocks\.0\.|blocks\.1\.0\.conv_dw|conv1|patch_embed1\.)"

@@ -19,6 +19,7 @@ from pathlib import Path
 import numpy as np
 import psutil
 
+from gsanet.model_files.models import DEFAULT_MODEL, packaged_model
 from gsanet.runtime.load import load_runtime
 from gsanet.runtime.onnx.graph import Graph, GraphRun, Inputs, observe_calls
 from gsanet.runtime.onnx.providers import find_gpu
@@ -35,7 +36,6 @@ from gsanet.utils.startup import stop_signal
 from gsanet.utils.worker_process import WorkerProcess
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
-from gsanet.weights.models import DEFAULT_MODEL, packaged_model
 
 TIME_LIMIT = 120.0
 """Seconds for one graph. The first one also waits for the inputs."""

@@ -13,12 +13,12 @@ from pydantic import BeforeValidator, Field
 
 from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import SMALLEST, network_size
+from gsanet.model_files.models import DEFAULT_MODEL
+from gsanet.model_files.packaged import MATTING_VARIABLE, check_onnx_file, is_tracker_file
 from gsanet.segment.object_choice import ALL, ObjectChoice, parse_object_choice, parse_points, prompt_text
 from gsanet.utils.config import config_dataclass
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_FLOW_SIDE, MAX_INPUT_SIDE, MAX_REFINE_SIDE, MAX_SCALE, THRESHOLD
-from gsanet.weights.models import DEFAULT_MODEL
-from gsanet.weights.packaged import MATTING_VARIABLE, check_onnx_file, is_tracker_file
 
 if TYPE_CHECKING:
     from gsanet.flow.sequence import Direction

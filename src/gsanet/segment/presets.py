@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from gsanet.model.config import GSANetConfig
+from gsanet.model_files.models import DEFAULT_MODEL, packaged_models
+from gsanet.model_files.packaged import find_sam2
 from gsanet.segment.options import NO_BACKDROP, OptionChanges, Options, Quality
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.models import DEFAULT_MODEL, packaged_models
-from gsanet.weights.packaged import find_sam2
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,7 @@ from weakref import WeakSet
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.model_files.models import DEFAULT_MODEL, model_for
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime
 from gsanet.segment.engine.live import keyframe_threads
@@ -31,7 +32,6 @@ from gsanet.utils.threads import heartbeat
 from gsanet.video.clip import DEFAULT_FPS, check_fps
 from gsanet.video.open_clip import Source, open_clip
 from gsanet.video.readers.memory import QueueClip, to_frames, to_rgb_array
-from gsanet.weights.models import DEFAULT_MODEL, model_for
 
 if TYPE_CHECKING:
     from typing import Unpack

@@ -12,6 +12,9 @@ from pathlib import Path
 from gsanet.data.cache import digest
 from gsanet.data.layout import GT
 from gsanet.model.network import GSANet
+from gsanet.model_files.average import average_of
+from gsanet.model_files.checkpoint import load_model
+from gsanet.model_files.file_hash import hash_weights
 from gsanet.results.resume.provenance import hash_source
 from gsanet.results.store.folder_names import unique_folder_names
 from gsanet.segment.options import Options
@@ -32,9 +35,6 @@ from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.image_sequence import RGB
 from gsanet.video.open_clip import open_clip
 from gsanet.video.resize import limit_size, resize_mask
-from gsanet.weights.average import average_of
-from gsanet.weights.checkpoint import load_model
-from gsanet.weights.file_hash import hash_weights
 
 MAX_FRAMES = 100
 """Maximum number of frames that are used of each clip."""

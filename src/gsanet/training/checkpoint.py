@@ -10,6 +10,7 @@ import torch
 from torch import nn
 
 from gsanet.migrations.checkpoint import FORMAT, Checkpoint, migrate
+from gsanet.model_files.packaged import BEST
 from gsanet.training.config import merged
 from gsanet.training.stored_recipe import RECIPE
 from gsanet.utils.config import diff_settings
@@ -18,7 +19,6 @@ from gsanet.utils.files import atomic_write
 from gsanet.utils.input_files import find_input
 from gsanet.utils.shell import quote_argument
 from gsanet.video.inputs.image_sequence import shorten_list
-from gsanet.weights.packaged import BEST
 
 _CHANGEABLE = ("steps", "accumulate")
 """Settings of a stage that may change when a run is resumed.

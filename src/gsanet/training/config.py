@@ -14,6 +14,7 @@ from pydantic import Field
 from gsanet.data.sample import FlowVariation
 from gsanet.migrations.recipe import FORMAT
 from gsanet.model.config import VARIANTS, GSANetConfig, variant
+from gsanet.model_files.imagenet import pretrained_normalization
 from gsanet.training.cluster import is_first
 from gsanet.training.recipes import RecipeValues, read_with_parents
 from gsanet.training.set_option import parse_value
@@ -31,7 +32,6 @@ from gsanet.utils.config import (
 )
 from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.image_sequence import shorten_list
-from gsanet.weights.imagenet import pretrained_normalization
 
 log = logging.getLogger("gsanet")
 

@@ -23,6 +23,10 @@ from torch import Tensor, nn
 from gsanet.data.cache import digest
 from gsanet.data.sample import Sample
 from gsanet.model.network import GSANet
+from gsanet.model_files.checkpoint import AnyModel, load_any
+from gsanet.model_files.packaged import BEST
+from gsanet.model_files.state_dict import fingerprint
+from gsanet.model_files.transfer import gains_frozen_encoders, init_weights
 from gsanet.runtime.allocator import keep_freed_memory
 from gsanet.runtime.precision import depthwise_in_float32
 from gsanet.training.batches import iterate_batches, learning_rate, make_optimizer, micro_batch_specs, samples_of_step
@@ -40,10 +44,6 @@ from gsanet.training.warm_start import warm_start
 from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.processes import Progress, handle_interrupts
 from gsanet.utils.startup import StopSignal
-from gsanet.weights.checkpoint import AnyModel, load_any
-from gsanet.weights.packaged import BEST
-from gsanet.weights.state_dict import fingerprint
-from gsanet.weights.transfer import gains_frozen_encoders, init_weights
 
 
 def run_stage(

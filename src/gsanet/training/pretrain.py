@@ -15,6 +15,7 @@ from gsanet.data.layout import image_pairs
 from gsanet.data.sample import Sample, SampleSpec
 from gsanet.evaluation.metrics import region_similarity
 from gsanet.model.network import SaliencyNet
+from gsanet.model_files.checkpoint import load_saliency
 from gsanet.training.cluster import is_first
 from gsanet.training.config import TrainingConfig
 from gsanet.training.log import image_grid
@@ -25,7 +26,6 @@ from gsanet.utils.masks import object_mask
 from gsanet.utils.processes import Progress
 from gsanet.utils.shell import quote_argument
 from gsanet.utils.types import ImageArray
-from gsanet.weights.checkpoint import load_saliency
 
 log = logging.getLogger("gsanet")
 

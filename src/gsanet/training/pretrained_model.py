@@ -5,12 +5,12 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from gsanet.model.network import SaliencyNet
+from gsanet.model_files.checkpoint import AnyModel
+from gsanet.model_files.transfer import init_from_checkpoint
 from gsanet.training.cluster import is_first
 from gsanet.training.config import TrainingConfig
 from gsanet.utils.config import diff_settings
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import AnyModel
-from gsanet.weights.transfer import init_from_checkpoint
 
 log = logging.getLogger("gsanet")
 

@@ -10,10 +10,10 @@ from torch import Tensor
 from torch.utils.data import Dataset
 
 from gsanet.data.sample import SampleSpec
+from gsanet.model_files.checkpoint import save_model
 from gsanet.training.config import TrainingConfig
 from gsanet.training.stage_config import StageConfig
 from gsanet.utils.types import ImageArray
-from gsanet.weights.checkpoint import save_model
 
 
 class Stage(ABC):

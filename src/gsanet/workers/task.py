@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
-from gsanet.weights.models import DEFAULT_MODEL
+from gsanet.model_files.models import DEFAULT_MODEL
 
 if TYPE_CHECKING:
     from gsanet.results.resume.clip_jobs import Existing

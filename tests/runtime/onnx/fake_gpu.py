@@ -5,9 +5,9 @@ import time
 
 import numpy as np
 
+from gsanet.model_files.models import packaged_model
 from gsanet.runtime.onnx import graph, providers
 from gsanet.segment import gpu_check
-from gsanet.weights.models import packaged_model
 
 GPU = "directml"
 

@@ -14,12 +14,12 @@ import pytest
 from fake_gpu import GPU, FakeSession, judge_graphs, matting_inputs
 
 from gsanet import GsanetError, Segmenter
+from gsanet.model_files.models import packaged_model
 from gsanet.runtime.onnx import graph, providers
 from gsanet.runtime.onnx.graph import DeviceArray, Graph
 from gsanet.runtime.onnx.verdicts import Verdict, auto_device, graphs_of, verdicts_file, write_verdicts
 from gsanet.segment import gpu_check
 from gsanet.utils.device import GPU_LOCK
-from gsanet.weights.models import packaged_model
 from waiting import wait_until
 
 pytestmark = pytest.mark.process

@@ -10,6 +10,7 @@ import pytest
 import torch
 
 from gsanet.model.network import GSANet
+from gsanet.model_files.protobuf import read_metadata
 from gsanet.runtime.onnx import export, trace
 from gsanet.runtime.onnx.export import export_onnx
 from gsanet.runtime.onnx.metadata import OnnxMetadata
@@ -18,7 +19,6 @@ from gsanet.runtime.onnx.trace import arrays_of
 from gsanet.runtime.onnx.weights import fingerprint
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.protobuf import read_metadata
 from tiny import TINY, moving_square
 
 onnx = pytest.importorskip("onnx", reason="the extra onnx is not installed")

@@ -10,6 +10,7 @@ import torch
 from safetensors.numpy import save_file
 
 from gsanet.model.network import GSANet
+from gsanet.model_files.packaged import find_weights
 from gsanet.runtime.load import load_runtime
 from gsanet.runtime.onnx import trace
 from gsanet.runtime.onnx.export import export_onnx
@@ -18,7 +19,6 @@ from gsanet.runtime.onnx.session import OnnxSession
 from gsanet.runtime.onnx.weights import read_arrays
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.packaged import find_weights
 from tiny import TINY
 
 pytestmark = pytest.mark.fake_networks

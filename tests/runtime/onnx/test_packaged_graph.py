@@ -16,11 +16,11 @@ from gsanet import Segmenter, open_clip, sample_clip
 from gsanet.flow.color_wheel import flow_to_picture
 from gsanet.flow.dis import DISFlow
 from gsanet.model.config import variant
+from gsanet.model_files.checkpoint import load_model, save_model
 from gsanet.runtime.onnx.export import export_onnx
 from gsanet.runtime.onnx.metadata import packaged_graph
 from gsanet.runtime.onnx.session import OnnxSession
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_model, save_model
 
 pytest.importorskip("onnxruntime", reason="onnxruntime is not installed")
 

@@ -11,12 +11,12 @@ import numpy as np
 import pytest
 
 from gsanet import sample_clip, segment_to_file
+from gsanet.model_files.models import packaged_model
+from gsanet.model_files.protobuf import parse_model
 from gsanet.runtime.onnx.gpu_rewrites import rewrite_for_gpus
 from gsanet.runtime.onnx.providers import new_session
 from gsanet.runtime.onnx.verdicts import graphs_of
 from gsanet.segment.gpu_check import sample_calls
-from gsanet.weights.models import packaged_model
-from gsanet.weights.protobuf import parse_model
 
 pytestmark = pytest.mark.process
 

@@ -7,13 +7,13 @@ import numpy as np
 import pytest
 
 from gsanet import GsanetError, open_clip
+from gsanet.model_files.models import packaged_models
 from gsanet.segment.matting import network
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult
 from gsanet.segment.segmenter import Segmenter
 from gsanet.video.color.layer import Layer
-from gsanet.weights.models import packaged_models
 from real_networks import LITE
 
 HEIGHT, WIDTH = 240, 426

@@ -8,6 +8,7 @@ import httpx
 import numpy as np
 import pytest
 
+from gsanet.model_files.packaged import SAM2_REPOSITORY
 from gsanet.results.clip_folder import segment_to_folder
 from gsanet.results.correct.folder import correct_results
 from gsanet.segment.networks import load as refinement
@@ -18,7 +19,6 @@ from gsanet.segment.prompts.clicks import correct_mask
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.resize import resize
-from gsanet.weights.packaged import SAM2_REPOSITORY
 from real_networks import open_refinement, open_tracker
 from tiny_transformers import save_sam2
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from gsanet import render, segment_to_folder
+from gsanet.model_files.models import packaged_model
 from gsanet.results.render.renderer import Renderer
-from gsanet.weights.models import packaged_model
 
 
 @pytest.mark.fake_networks

@@ -8,6 +8,8 @@ from itertools import filterfalse
 from pathlib import Path
 from typing import Any
 
+from gsanet.model_files.models import is_model_name, model_for
+from gsanet.model_files.packaged import is_tracker_file
 from gsanet.results.clip_warnings import is_about_masks, warn_of_doubts
 from gsanet.results.correct.folder_store import FolderStore, OnChange
 from gsanet.results.correct.journal import CorrectionJournal, open_journal
@@ -39,8 +41,6 @@ from gsanet.segment.presets import preset
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import heartbeat
-from gsanet.weights.models import is_model_name, model_for
-from gsanet.weights.packaged import is_tracker_file
 
 _FOLLOWING = (
     "threshold",

@@ -8,6 +8,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from gsanet.model_files.models import packaged_models
+from gsanet.model_files.packaged import MATTING_VARIABLE
 from gsanet.results.render.background import background_hash
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
@@ -20,8 +22,6 @@ from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.fingerprint import source_fingerprint
 from gsanet.video.trim import TimeRange
 from gsanet.video.writers.metadata import read_comment
-from gsanet.weights.models import packaged_models
-from gsanet.weights.packaged import MATTING_VARIABLE
 
 _COMMENT = re.compile(r"gsanet source=([0-9a-f]*) settings=([0-9a-f]*)")
 

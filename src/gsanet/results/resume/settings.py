@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from gsanet.migrations.tracker import task_file
+from gsanet.model_files.models import DEFAULT_MODEL, is_model_name, packaged_models
 from gsanet.results.render.background import background_hash
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
@@ -32,7 +33,6 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.trim import TimeRange
-from gsanet.weights.models import DEFAULT_MODEL, is_model_name, packaged_models
 
 _FILES = ("masks", "refine", "flow", "flow_weights")
 """Options that may name files. These files may have moved, because their contents have hashes in the summary."""

@@ -8,12 +8,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.model_files.models import is_model_name, packaged_models
 from gsanet.results.doubtful_frames import DoubtfulFrames
 from gsanet.results.store.summary import MaskStatistics, ShotSummary
 from gsanet.segment.matting.network import NONE, open_matting
 from gsanet.segment.result import FrameResult
 from gsanet.video.inputs.fingerprint import hash_files
-from gsanet.weights.models import is_model_name, packaged_models
 
 
 def hash_mask(mask: NDArray[np.bool_]) -> str:

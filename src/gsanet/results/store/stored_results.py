@@ -13,6 +13,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from gsanet.model_files.models import DEFAULT_MODEL
+from gsanet.model_files.packaged import MATTING_VARIABLE
 from gsanet.results.render.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
@@ -44,8 +46,6 @@ from gsanet.video.inputs.fingerprint import hash_files, source_fingerprint
 from gsanet.video.inputs.input_files import input_files
 from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange
-from gsanet.weights.models import DEFAULT_MODEL
-from gsanet.weights.packaged import MATTING_VARIABLE
 
 
 class PendingResults(NamedTuple):

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 
 from numpy.typing import NDArray
 
+from gsanet.model_files.fine_tuning import MASK_HEAD, chooses_object, file_chooses_object
+from gsanet.model_files.header import read_header
+from gsanet.model_files.protobuf import read_metadata
 from gsanet.runtime.onnx.metadata import KEY, ModelCardInfo, OnnxMetadata, packaged_graph
 from gsanet.runtime.onnx.weights import add_weights, read_arrays
 from gsanet.utils.files import atomic_write
-from gsanet.weights.fine_tuning import MASK_HEAD, chooses_object, file_chooses_object
-from gsanet.weights.header import read_header
-from gsanet.weights.protobuf import read_metadata
 
 if TYPE_CHECKING:
     from gsanet.model.network import GSANet
@@ -37,14 +37,14 @@ def export_weights(weights: Path, file: Path, facts: ModelCardInfo | None = None
         config, tensors = read_arrays(weights)
         graph, chooses = packaged_graph(config) or _trace_file(weights), file_chooses_object(weights)
         return _write(graph, tensors, file, config=config, facts=facts or ModelCardInfo(), chooses_object=chooses)
-    from gsanet.weights.checkpoint import load_model
+    from gsanet.model_files.checkpoint import load_model
 
     return export_onnx(load_model(weights), file, facts)
 
 
 def _trace_file(weights: Path) -> bytes:
+    from gsanet.model_files.checkpoint import load_model
     from gsanet.runtime.onnx.trace import trace_graph
-    from gsanet.weights.checkpoint import load_model
 
     return trace_graph(load_model(weights))
 

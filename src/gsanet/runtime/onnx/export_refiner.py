@@ -11,6 +11,8 @@ from gsanet.migrations.tracker import encoder_file
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.mask_refiner import PATCH, MaskRefiner
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
+from gsanet.model_files.checkpoint import load_any
+from gsanet.model_files.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, packaged_encoder_names
 from gsanet.runtime.onnx.metadata import (
     ENCODER_INPUTS,
     PROBABILITY,
@@ -21,8 +23,6 @@ from gsanet.runtime.onnx.trace import MOST, export_module, require_exporter
 from gsanet.runtime.onnx.weights import match_weights
 from gsanet.runtime.torch_refiner import ImageEncoder, MaskDecoder, fold_refiner
 from gsanet.utils.files import atomic_write
-from gsanet.weights.checkpoint import load_any
-from gsanet.weights.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, packaged_encoder_names
 
 
 def export_refiner(weights: Path, file: Path) -> Path:

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.weights.protobuf import FLOAT, INT64, UINT8
+from gsanet.model_files.protobuf import FLOAT, INT64, UINT8
 
 _MAX_OUTPUTS = 7
 """Of a node. WebGPU guarantees eight storage buffers for a shader, and the input takes one."""

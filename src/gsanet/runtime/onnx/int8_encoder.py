@@ -6,7 +6,7 @@ layers instead, with one scale for each image. GPUs have no such operator.
 
 import numpy as np
 
-from gsanet.weights.protobuf import parse_model
+from gsanet.model_files.protobuf import parse_model
 
 _IN_FLOAT32 = (2, 3, 11)
 """Numbers of the linear layers whose inputs have large outliers. They cause half of the error of the features."""

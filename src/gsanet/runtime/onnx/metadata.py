@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.model.config import GSANetConfig
+from gsanet.model_files.models import packaged_models
+from gsanet.model_files.onnx_constants import TRANSPOSED
+from gsanet.model_files.protobuf import read_metadata
 from gsanet.utils.limits import THRESHOLD
 from gsanet.utils.text_files import parse_json
-from gsanet.weights.models import packaged_models
-from gsanet.weights.onnx_constants import TRANSPOSED
-from gsanet.weights.protobuf import read_metadata
 
 KEY = "gsanet"
 """Name of the entry in the file's ``metadata_props``."""

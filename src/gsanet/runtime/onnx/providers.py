@@ -7,10 +7,10 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+from gsanet.model_files.protobuf import parse_model
 from gsanet.runtime.onnx.gpu_rewrites import antialiased_nodes, rewrite_for_gpus
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import package_hint
-from gsanet.weights.protobuf import parse_model
 
 type Provider = str | tuple[str, dict[str, Any]]
 """Name of an execution provider, with its options if there are any."""

@@ -15,6 +15,10 @@ from numpy.typing import NDArray
 
 from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import MULTIPLE, SMALLEST, TOKEN_STRIDE
+from gsanet.model_files.fine_tuning import file_chooses_object
+from gsanet.model_files.header import read_config
+from gsanet.model_files.protobuf import read_metadata
+from gsanet.model_files.shared_tensors import read_packaged_dinov2
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.devices import CPU, Devices
 from gsanet.runtime.interface import NetworkInput, Prediction, Reference, Runtime
@@ -37,10 +41,6 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.shell import quote_argument
 from gsanet.utils.threads import parallel_map
-from gsanet.weights.fine_tuning import file_chooses_object
-from gsanet.weights.header import read_config
-from gsanet.weights.protobuf import read_metadata
-from gsanet.weights.shared_tensors import read_packaged_dinov2
 
 
 class OnnxReferences(tuple[NDArray[np.float32], ...]):

@@ -7,8 +7,8 @@ from collections.abc import Collection
 from dataclasses import replace
 from typing import Any
 
+from gsanet.model_files.protobuf import FLOAT, parse_model, read_metadata, with_weights
 from gsanet.runtime.onnx.metadata import FEATURES, INPUTS, KEY, OnnxMetadata, WeightMapping
-from gsanet.weights.protobuf import FLOAT, parse_model, read_metadata, with_weights
 
 
 def encoder_graph(graph: bytes) -> bytes:

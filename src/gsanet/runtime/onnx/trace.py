@@ -14,6 +14,9 @@ from torch import Tensor, nn
 from gsanet.model.config import PACKAGED_DINOV2
 from gsanet.model.input_size import MULTIPLE
 from gsanet.model.network import GSANet
+from gsanet.model_files.onnx_constants import TRANSPOSED
+from gsanet.model_files.protobuf import with_weights
+from gsanet.model_files.state_dict import is_batch_counter
 from gsanet.runtime.onnx.export_module import ExportModule
 from gsanet.runtime.onnx.metadata import (
     FEATURES,
@@ -31,9 +34,6 @@ from gsanet.runtime.onnx.session import OnnxReferences, OnnxSession
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.extras import install_hint
 from gsanet.utils.version import __version__
-from gsanet.weights.onnx_constants import TRANSPOSED
-from gsanet.weights.protobuf import with_weights
-from gsanet.weights.state_dict import is_batch_counter
 
 OPSET = 18
 """ONNX operator set. PyTorch's exporter writes it without conversion, and runtimes support it since 2023."""

@@ -10,14 +10,14 @@ from dataclasses import asdict, dataclass
 from importlib.metadata import distributions
 from pathlib import Path
 
+from gsanet.model_files.header import read_config
+from gsanet.model_files.models import Model, packaged_models
 from gsanet.runtime.onnx.providers import find_gpu, import_onnxruntime, provider_devices
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder, write_text
 from gsanet.utils.paths import cache_folder
 from gsanet.utils.text_files import read_json
 from gsanet.utils.version import __version__
-from gsanet.weights.header import read_config
-from gsanet.weights.models import Model, packaged_models
 
 GSANET, GSANET_AFTER_DINOV2 = "GSA-Net", "GSA-Net after DINOv2"
 

@@ -17,6 +17,11 @@ from safetensors.numpy import load_file
 
 from gsanet.migrations.weights import current_name
 from gsanet.model.config import PACKAGED_DINOV2, GSANetConfig
+from gsanet.model_files.header import not_finite, read_config
+from gsanet.model_files.models import TrackerFiles
+from gsanet.model_files.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, TRANSPOSED, Array, read_tensors
+from gsanet.model_files.protobuf import read_metadata, with_weights
+from gsanet.model_files.shared_tensors import read_packaged_dinov2, read_shared_tensors
 from gsanet.runtime.onnx.metadata import (
     BATCH_NORM,
     KEY,
@@ -26,11 +31,6 @@ from gsanet.runtime.onnx.metadata import (
 )
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
-from gsanet.weights.header import not_finite, read_config
-from gsanet.weights.models import TrackerFiles
-from gsanet.weights.onnx_constants import ENCODER_PREFIX, REFINER_WEIGHTS_KEY, TRANSPOSED, Array, read_tensors
-from gsanet.weights.protobuf import read_metadata, with_weights
-from gsanet.weights.shared_tensors import read_packaged_dinov2, read_shared_tensors
 
 DINOV2_PREFIX = "rgb.adapters.0.frozen.encoder."
 """Of the tensors of the packaged DINOv2 in a GSA-Net."""
@@ -91,7 +91,7 @@ def fingerprint(tensors: Mapping[str, NDArray[Any]]) -> str:
 def match_weights(weights: Mapping[str, Array], constants: Mapping[str, Array]) -> dict[str, str]:
     """Maps the names of *weights* to those of the *constants* with the same values. Weights without one are left out.
 
-    The suffix :data:`~gsanet.weights.onnx_constants.TRANSPOSED` marks a transposed constant.
+    The suffix :data:`~gsanet.model_files.onnx_constants.TRANSPOSED` marks a transposed constant.
     """
     candidates = {name: array for name, array in constants.items() if array.dtype == np.float32 and array.ndim}
     candidates |= {name + TRANSPOSED: array.T for name, array in candidates.items() if array.ndim == 2}

@@ -10,11 +10,11 @@ from pathlib import Path
 
 import numpy as np
 
+from gsanet.model_files.models import DEFAULT_MODEL, commercial_model
 from gsanet.runtime.onnx.graph import Graph
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, ProbMap
-from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
 CELL = 4
 """Pixels along a side of a cell in the input."""

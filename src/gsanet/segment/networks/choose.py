@@ -6,11 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from gsanet.flow.methods import METHODS
-from gsanet.runtime.interface import Runtime
-from gsanet.segment.matting.network import NONE
-from gsanet.segment.options import Options
-from gsanet.utils.errors import GsanetError
-from gsanet.weights.models import (
+from gsanet.model_files.models import (
     DEFAULT_MODEL,
     Model,
     commercial_model,
@@ -19,7 +15,11 @@ from gsanet.weights.models import (
     packaged_model,
     packaged_models,
 )
-from gsanet.weights.packaged import find_sam2, is_tracker_file, with_tracker
+from gsanet.model_files.packaged import find_sam2, is_tracker_file, with_tracker
+from gsanet.runtime.interface import Runtime
+from gsanet.segment.matting.network import NONE
+from gsanet.segment.options import Options
+from gsanet.utils.errors import GsanetError
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,7 @@ from gsanet.data.prompts import draw_clicks, less_certain
 from gsanet.migrations.tracker import read_choice
 from gsanet.model.input_size import REFINER_MULTIPLE
 from gsanet.model.refiner_task import DETECTED_INPUT, TASK_INPUT, Task
+from gsanet.model_files.models import TrackerFiles
 from gsanet.runtime.onnx.graph import DeviceArray, Graph, batched
 from gsanet.runtime.onnx.metadata import ENCODER_INPUTS, REFINER_INPUTS
 from gsanet.segment.motion.inputs import CropBox
@@ -35,7 +36,6 @@ from gsanet.utils.timing import timed
 from gsanet.utils.types import ImageArray, Maps, ProbMap
 from gsanet.video.color.brightness import brighten_shadows
 from gsanet.video.resize import limit_size, resize
-from gsanet.weights.models import TrackerFiles
 
 _QUARTER = REFINER_MULTIPLE // 4
 """Side of a quarter of a patch, in pixels."""

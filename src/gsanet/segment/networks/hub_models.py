@@ -3,7 +3,7 @@
 from contextlib import suppress
 from typing import Any
 
-from gsanet.weights.packaged import SAM2_REPOSITORY
+from gsanet.model_files.packaged import SAM2_REPOSITORY
 
 REVISIONS = {SAM2_REPOSITORY: "de431c4043854a71d8101e17995dfe596bf101a5"}
 """Commit of each repository on the Hugging Face hub."""

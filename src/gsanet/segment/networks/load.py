@@ -10,6 +10,7 @@ import numpy as np
 
 from gsanet.migrations.tracker import MaskCorrector, migrate_decoder, migrate_encoder
 from gsanet.model.config import VARIANTS, GSANetConfig
+from gsanet.model_files.models import PACKAGED_ENCODER, Model, PropagationFiles, TrackerFiles, model_for
 from gsanet.runtime.allocator import give_back_freed_memory
 from gsanet.runtime.devices import CPU, Devices, has_torch
 from gsanet.runtime.interface import Runtime
@@ -28,7 +29,6 @@ from gsanet.segment.result import MattingFields
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import install_hint
 from gsanet.utils.processes import thread_count
-from gsanet.weights.models import PACKAGED_ENCODER, Model, PropagationFiles, TrackerFiles, model_for
 
 log = logging.getLogger("gsanet")
 

@@ -4,11 +4,11 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from gsanet.model_files.models import PropagationFiles
 from gsanet.runtime.onnx.graph import Features, Graph, batched
 from gsanet.segment.propagation.inputs import Inputs
 from gsanet.utils.processes import thread_count
 from gsanet.utils.types import ImageArray, Maps, ProbMap
-from gsanet.weights.models import PropagationFiles
 
 MULTIPLE = 16
 """Of the sides of a crop."""

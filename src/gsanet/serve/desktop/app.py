@@ -15,6 +15,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from gsanet.model_files.models import DEFAULT_MODEL, commercial_model
 from gsanet.serve.desktop.browser import remove_redirect_file
 from gsanet.serve.desktop.projects import PageSettings, read_settings
 from gsanet.serve.desktop.routes import Desktop
@@ -28,7 +29,6 @@ from gsanet.utils.files import write_text
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.locks import hold_lock
 from gsanet.utils.user_data import data_folder, read_secret, write_secret
-from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
 log = logging.getLogger("gsanet")
 

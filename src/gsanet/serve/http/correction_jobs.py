@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from math import inf
 
+from gsanet.model_files.models import commercial_model
 from gsanet.preview.correct.losses import Loss
 from gsanet.preview.correct.marked_shots import CorrectedPreview, MarkedShot, split_shots, with_unused_ids
 from gsanet.preview.correct.options import Corrections
@@ -29,7 +30,6 @@ from gsanet.serve.jobs.requests import SegmentationRequest
 from gsanet.serve.jobs.settings import PartOptions
 from gsanet.utils.config import parse_config
 from gsanet.video.trim import TimeRange
-from gsanet.weights.models import commercial_model
 
 _SEARCHED_SECONDS = 20.0
 """Maximum time beside a marked shot that is searched for a cut, while the client waits."""

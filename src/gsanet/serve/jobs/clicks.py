@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 
+from gsanet.model_files.models import DEFAULT_MODEL, is_model_name, model_for
 from gsanet.preview.frames import PreviewFrame, decode_ids, encode_mask, read_mask
 from gsanet.results.correct.marks import corrected_ids, features_for_clicks
 from gsanet.results.correct.options import Correction
@@ -26,7 +27,6 @@ from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip, Frame
 from gsanet.video.images.io import Mask
 from gsanet.video.open_clip import open_clip
-from gsanet.weights.models import DEFAULT_MODEL, is_model_name, model_for
 
 _TIMEOUT = 60.0
 """Time limit for one answer, in seconds."""

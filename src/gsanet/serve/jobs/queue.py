@@ -12,6 +12,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
+from gsanet.model_files.models import DEFAULT_MODEL, commercial_model
 from gsanet.preview.correct.losses import describe_losses
 from gsanet.preview.finished_frames import read_finished
 from gsanet.runtime.load import has_free_weights
@@ -27,7 +28,6 @@ from gsanet.serve.jobs.source import SourceReader
 from gsanet.serve.jobs.stored_jobs import UnreadableJob, stored_jobs
 from gsanet.serve.jobs.worker import run_worker
 from gsanet.serve.jobs.worker_group import WorkerGroup
-from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
 _EXPIRY_INTERVAL = 2.0
 """Seconds between two checks for expired jobs."""

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from gsanet.model_files.models import DEFAULT_MODEL
 from gsanet.preview.frames import PREVIEW, write_frame
 from gsanet.preview.state import Playback
 from gsanet.segment.networks.choose import choose_matting
@@ -20,7 +21,6 @@ from gsanet.serve.jobs.requests import SegmentationRequest
 from gsanet.utils.paths import unused_path
 from gsanet.video.open_clip import open_clip
 from gsanet.video.sample_clip import sample_clip
-from gsanet.weights.models import DEFAULT_MODEL
 
 ID = "sample"
 

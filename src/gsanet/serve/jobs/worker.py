@@ -11,6 +11,7 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
 
+from gsanet.model_files.models import DEFAULT_MODEL, commercial_model
 from gsanet.preview.correct.corrections import JobCorrections
 from gsanet.preview.correct.drafts import Drafts
 from gsanet.preview.correct.new_run import segment_afresh
@@ -33,7 +34,6 @@ from gsanet.utils.sync import sync_tree
 from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.open_clip import open_clip
-from gsanet.weights.models import DEFAULT_MODEL, commercial_model
 
 _NICENESS = 5
 """Niceness of worker processes. The server still responds while they use all CPU cores."""

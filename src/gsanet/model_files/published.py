@@ -17,8 +17,8 @@ from torch import Tensor
 
 from gsanet.model.config import GSANetConfig
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files.state_dict import is_batch_counter, read_state_dict
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.state_dict import is_batch_counter, read_state_dict
 
 _MIT = {
     (32, (2, 2, 2, 2)): "mit_b0",

@@ -11,10 +11,10 @@ from torch import Tensor
 
 from gsanet.model.config import GSANetConfig
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files.checkpoint import load_model, load_saliency
+from gsanet.model_files.published import canonical, import_published, published_names
+from gsanet.model_files.state_dict import module_tensors, read_state_dict
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_model, load_saliency
-from gsanet.weights.published import canonical, import_published, published_names
-from gsanet.weights.state_dict import module_tensors, read_state_dict
 
 CONFIG = GSANetConfig("mit_b0", channels=8, clusters=20, pooling="sum", backbone_norm_eps=1e-5)
 

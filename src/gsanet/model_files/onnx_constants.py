@@ -7,8 +7,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.weights.models import commercial_model
-from gsanet.weights.protobuf import FLOAT, INT8, parse_model, read_metadata
+from gsanet.model_files.models import commercial_model
+from gsanet.model_files.protobuf import FLOAT, INT8, parse_model, read_metadata
 
 Array = NDArray[np.float32]
 

@@ -9,10 +9,10 @@ import pytest
 from PIL import Image
 
 from gsanet import GsanetError, Segmenter, segment_to_folder
+from gsanet.model_files.fine_tuning import file_chooses_object
+from gsanet.model_files.models import Model, find_model, packaged_model, packaged_models
+from gsanet.model_files.packaged import find_weights, license_of
 from gsanet.results.store.summary import read_summary, write_summary
-from gsanet.weights.fine_tuning import file_chooses_object
-from gsanet.weights.models import Model, find_model, packaged_model, packaged_models
-from gsanet.weights.packaged import find_weights, license_of
 
 FREE = packaged_model("free")
 

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from gsanet.model_files.checkpoint import AnyModel, load_any
+from gsanet.model_files.state_dict import module_tensors
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import AnyModel, load_any
-from gsanet.weights.state_dict import module_tensors
 
 
 def average_of(files: Sequence[Path]) -> AnyModel:

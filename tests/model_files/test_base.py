@@ -11,11 +11,11 @@ from safetensors.numpy import load_file
 from gsanet import GsanetError, Segmenter, open_clip, sample_clip
 from gsanet.evaluation import region_similarity
 from gsanet.model.config import VARIANTS
+from gsanet.model_files import shared_tensors
+from gsanet.model_files.models import packaged_model
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.onnx.weights import read_arrays
 from gsanet.segment.presets import evaluation_preset
-from gsanet.weights import shared_tensors
-from gsanet.weights.models import packaged_model
 
 pytestmark = pytest.mark.process
 
@@ -70,7 +70,7 @@ def test_online_results_depend_on_past_frames_only(segmenter, frames):
 def test_pytorch_gives_the_same_maps_and_the_vote_changes_them(segmenter, frames):
     from dataclasses import replace
 
-    from gsanet.weights.checkpoint import load_model
+    from gsanet.model_files.checkpoint import load_model
 
     model = load_model(FILE)
     expected = maps(segmenter, frames)
@@ -116,7 +116,7 @@ def test_without_the_file_of_lite_the_error_names_it(monkeypatch):
 def test_the_script_writes_the_packaged_tensors_from_a_whole_file(tmp_path):
     import torch
 
-    from gsanet.weights.checkpoint import load_model, save_model
+    from gsanet.model_files.checkpoint import load_model, save_model
     from train_networks.package_gsanet import write_trained_tensors
 
     save_model(load_model(FILE), whole := tmp_path / "whole.safetensors", dtype=torch.float16)

@@ -8,13 +8,13 @@ from torch import Tensor, nn
 
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files.checkpoint import AnyModel
+from gsanet.model_files.frozen import load_frozen_encoders
+from gsanet.model_files.imagenet import load_imagenet
+from gsanet.model_files.packaged import find_weights
+from gsanet.model_files.state_dict import load_tensors, module_tensors
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.shell import quote_argument
-from gsanet.weights.checkpoint import AnyModel
-from gsanet.weights.frozen import load_frozen_encoders
-from gsanet.weights.imagenet import load_imagenet
-from gsanet.weights.packaged import find_weights
-from gsanet.weights.state_dict import load_tensors, module_tensors
 
 _SHAPE_NEUTRAL = ("dilations", "mean", "std")
 """Settings that change the computation, but not the shapes of tensors."""
@@ -48,10 +48,10 @@ def init_from_imagenet(model: AnyModel, weights: str) -> str:
 
     Args:
         weights: a file, or a repository on the hub. Empty uses the sources of
-            :func:`~gsanet.weights.imagenet.load_imagenet`. ``none`` keeps the random weights.
+            :func:`~gsanet.model_files.imagenet.load_imagenet`. ``none`` keeps the random weights.
 
     Raises:
-        GsanetError: see :func:`~gsanet.weights.imagenet.load_imagenet`.
+        GsanetError: see :func:`~gsanet.model_files.imagenet.load_imagenet`.
     """
     if weights == "none":
         return "scratch"

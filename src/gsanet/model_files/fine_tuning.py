@@ -7,9 +7,9 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 from safetensors import safe_open
 
+from gsanet.model_files.header import read_header
+from gsanet.model_files.models import Model, packaged_models
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.header import read_header
-from gsanet.weights.models import Model, packaged_models
 
 MASK_HEAD = "decoder.heads.0.weight"
 """A small tensor that each training changes."""

@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 from gsanet import Segmenter, open_clip, sample_clip
+from gsanet.model_files import packaged
 from gsanet.utils.errors import GsanetError
-from gsanet.weights import packaged
 
 pytestmark = pytest.mark.fake_networks
 

@@ -11,10 +11,10 @@ from torch import Tensor, nn
 
 from gsanet.model.backbone import Backbone
 from gsanet.model.config import IMAGENET_MEAN, IMAGENET_STD
+from gsanet.model_files.published import DINOV2, HIERA, canonical, published_names
+from gsanet.model_files.state_dict import load_tensors, read_state_dict
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.extras import package_hint
-from gsanet.weights.published import DINOV2, HIERA, canonical, published_names
-from gsanet.weights.state_dict import load_tensors, read_state_dict
 
 
 def pretrained_normalization(name: str) -> dict[str, Any]:

@@ -12,10 +12,10 @@ from safetensors.torch import load_file, save_file
 
 from gsanet.model.config import variant
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files.checkpoint import load_any, load_model, load_saliency, read_header, save_model
+from gsanet.model_files.state_dict import fingerprint, load_tensors, module_tensors
+from gsanet.model_files.transfer import init_from_checkpoint, init_from_imagenet
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_any, load_model, load_saliency, read_header, save_model
-from gsanet.weights.state_dict import fingerprint, load_tensors, module_tensors
-from gsanet.weights.transfer import init_from_checkpoint, init_from_imagenet
 
 SIZES = {"backbone": "test_efficientnet", "channels": 8, "clusters": 6, "neighbours": 3, "head_dim": 4, "size": 96}
 CONFIG = variant("lite", **SIZES)

@@ -8,10 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from gsanet.migrations.model import networks_beside
-from gsanet.utils.errors import GsanetError, error_reason
-from gsanet.utils.extras import install_hint
-from gsanet.utils.shell import quote_argument
-from gsanet.weights.models import (
+from gsanet.model_files.models import (
     DEFAULT_MODEL,
     MODEL_FILE,
     Model,
@@ -22,6 +19,9 @@ from gsanet.weights.models import (
     packaged_model,
     packaged_models,
 )
+from gsanet.utils.errors import GsanetError, error_reason
+from gsanet.utils.extras import install_hint
+from gsanet.utils.shell import quote_argument
 
 HUB_FILE = "model.safetensors"
 """File name of the weights in a repository on the hub."""

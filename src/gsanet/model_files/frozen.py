@@ -8,11 +8,11 @@ from torch import nn
 
 from gsanet.model.config import FROZEN_ENCODERS, PACKAGED_DINOV2
 from gsanet.model.frozen_encoder import FrozenEncoder
+from gsanet.model_files.imagenet import load_encoder
+from gsanet.model_files.packaged import HUB_FILE
+from gsanet.model_files.shared_tensors import read_packaged_dinov2
+from gsanet.model_files.state_dict import read_state_dict
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.imagenet import load_encoder
-from gsanet.weights.packaged import HUB_FILE
-from gsanet.weights.shared_tensors import read_packaged_dinov2
-from gsanet.weights.state_dict import read_state_dict
 
 FOLDER_VARIABLE = "GSANET_ENCODERS"
 """Names a folder with the file ``NAME.safetensors`` of each encoder, for machines without access to the hub."""

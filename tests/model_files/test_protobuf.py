@@ -5,11 +5,11 @@ import pytest
 import torch
 
 from gsanet.model.config import GSANetConfig
+from gsanet.model_files.protobuf import read_metadata, with_weights
 from gsanet.runtime.onnx.export_module import ExportModule
 from gsanet.runtime.onnx.metadata import ModelCardInfo, OnnxMetadata, WeightMapping, same_network
 from gsanet.runtime.onnx.trace import arrays_of
 from gsanet.runtime.onnx.weights import initializers
-from gsanet.weights.protobuf import read_metadata, with_weights
 from tiny import TINY
 
 

@@ -11,12 +11,12 @@ from timm.models.vision_transformer import vit_small_patch14_dinov2
 from gsanet import Segmenter
 from gsanet.model.config import GSANetConfig
 from gsanet.model.mask_refiner import MaskRefiner
+from gsanet.model_files.checkpoint import load_any, load_model, load_saliency, save_model
 from gsanet.runtime.onnx.export import export_weights
 from gsanet.runtime.torch_refiner import open_refiner
 from gsanet.segment.networks.dino_tracker import DinoTracker
 from gsanet.segment.networks.tracker import FULL_FRAME, Click
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.checkpoint import load_any, load_model, load_saliency, save_model
 from real_networks import open_refinement, tracker_files
 
 

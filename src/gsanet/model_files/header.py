@@ -27,7 +27,7 @@ class Header:
 
 
 def read_header(path: Path) -> tuple[Kind, GSANetConfig, dict[str, Any]]:
-    """Type, configuration and training metadata of a file from :func:`gsanet.weights.checkpoint.save_model`.
+    """Type, configuration and training metadata of a file from :func:`gsanet.model_files.checkpoint.save_model`.
 
     Raises:
         GsanetError: the file is missing, or gsanet did not write it.

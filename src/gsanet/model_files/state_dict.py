@@ -16,9 +16,9 @@ from torch import Tensor, nn
 
 from gsanet.migrations.weights import hashed_settings
 from gsanet.model.frozen_encoder import is_frozen
+from gsanet.model_files.packaged import BEST
+from gsanet.model_files.shared_tensors import read_shared_tensors
 from gsanet.utils.errors import GsanetError
-from gsanet.weights.packaged import BEST
-from gsanet.weights.shared_tensors import read_shared_tensors
 
 SUFFIXES = (".pth", ".pt", ".ckpt", ".bin")
 """Suffixes of PyTorch checkpoints."""

@@ -16,12 +16,12 @@ from safetensors.torch import save
 from gsanet.migrations.weights import current_name, migrate_tracker
 from gsanet.model.mask_refiner import MaskRefiner
 from gsanet.model.network import GSANet, SaliencyNet
+from gsanet.model_files.frozen import load_frozen_encoders
+from gsanet.model_files.header import FORMAT, not_a_video_model, not_finite, read_header
+from gsanet.model_files.published import import_published
+from gsanet.model_files.state_dict import SUFFIXES, load_tensors, module_tensors, read_state_dict
 from gsanet.utils.errors import GsanetError, error_reason
 from gsanet.utils.files import atomic_write
-from gsanet.weights.frozen import load_frozen_encoders
-from gsanet.weights.header import FORMAT, not_a_video_model, not_finite, read_header
-from gsanet.weights.published import import_published
-from gsanet.weights.state_dict import SUFFIXES, load_tensors, module_tensors, read_state_dict
 
 type AnyModel = GSANet | SaliencyNet | MaskRefiner
 

@@ -10,10 +10,10 @@ from typing import Any
 from numpy.typing import NDArray
 from safetensors import safe_open
 
+from gsanet.model_files.models import PACKAGED_ENCODER, packaged_file
+from gsanet.model_files.onnx_constants import ENCODER_PREFIX, packaged_encoder_names, read_tensors
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.text_files import parse_json
-from gsanet.weights.models import PACKAGED_ENCODER, packaged_file
-from gsanet.weights.onnx_constants import ENCODER_PREFIX, packaged_encoder_names, read_tensors
 
 SHARED_KEY = "shared"
 """Entry of a header, in JSON: for the stem of each packaged file, the names of the tensors to take from it."""
