@@ -223,9 +223,8 @@ def _load_weights(network: nn.Module, file: Path, expected: str) -> None:
     """Loads the weights in *file* into *network*.
 
     Args:
-        file: as in :func:`~gsanet.model_files.state_dict.read_state_dict`. The prefix ``module.``
-        of multi-GPU training is
-            removed.
+        file: as in :func:`~gsanet.model_files.state_dict.read_state_dict`. The prefix ``module.`` of multi-GPU
+            training is removed.
         expected: description of the right file, for error messages.
 
     Raises:
