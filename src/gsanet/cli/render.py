@@ -58,7 +58,7 @@ def render(
         background: New background: a color, an image, a video, original, blur, grayscale, or transparent.
         save: What to write, separated by commas.
         overwrite: Replace existing files and cut-outs.
-        clip: The clip, if it has moved.
+        clip: The clip, if it has moved. For a single file, also the same footage in another size.
     """
     from gsanet.results import render_again
     from gsanet.results.clip_file import is_output_file

@@ -20,6 +20,7 @@ from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_state import MASK_FOLDERS, read_state
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.folder_writer import CUTOUTS, parse_outputs
+from gsanet.results.store.other_size import open_at_any_size
 from gsanet.results.store.stored_masks import find_masks, missing_sources
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch
@@ -66,7 +67,7 @@ def render(
         background: of a ``composite``. In a folder, that of the results if None.
         at: a time of the clip, in seconds or as ``1:02.5``. The image *out* shows the first frame from then on, with
             the crop that a video with the same edits has.
-        clip: where the clip is now; None if it has not moved.
+        clip: where the clip is now; None if it has not moved. For a file *out*, also the same footage in another size.
         matting: as for :class:`gsanet.Segmenter`; that of the results if None. If their file is missing or has
             changed, no network is used, with a warning.
         device: as for :class:`gsanet.Segmenter`.
@@ -89,7 +90,7 @@ def render(
     if at is not None and (out is None or Path(out).suffix.lower() not in IMAGE_FORMATS or not is_output_file(out)):
         raise GsanetError(f"--at writes one image: give an --out that ends with {', '.join(IMAGE_FORMATS)}")
     if out is not None and is_output_file(out):
-        stored = StoredResults.open(source, clip, matting, device)  # without a lock, so files may render in parallel
+        stored = open_at_any_size(source, clip, matting, device)  # without a lock, so files may render in parallel
         content = save if save is None or isinstance(save, str) else ",".join(save)
         frame = _chosen_frame(stored.clip, out, at)
         shown = stored.clip if frame is None else TrimmedClip(stored.clip, TimeRange(frame.time, frame.time + 0.001))

@@ -48,6 +48,10 @@ from gsanet.video.open_clip import open_clip
 from gsanet.video.trim import TimeRange
 
 
+class OtherClipError(GsanetError):
+    """The user has given another file than the clip of the results."""
+
+
 class PendingResults(NamedTuple):
     """New outputs, before they replace the old ones."""
 
@@ -90,11 +94,9 @@ class StoredResults:
         if summary is None or not find_masks(folder):
             raise no_masks_error(folder)
         _require_own_masks(folder, summary)
-        source, time_range = _find_clip(summary, folder, moved_clip), TimeRange(**summary.part)
-        fps = Fraction(summary.fps * time_range.every).limit_denominator(1001)  # for images, which have none
-        clip = open_clip(source, fps=fps, **time_range.to_dict())
+        source = _find_clip(summary, folder, moved_clip)
         chosen_matting = None if matting is None else os.fspath(matting)
-        return cls(folder, state, summary, source, clip, chosen_matting, choose_devices(device))
+        return cls(folder, state, summary, source, open_part(source, summary), chosen_matting, choose_devices(device))
 
     @property
     def saved(self) -> frozenset[str]:
@@ -301,6 +303,13 @@ class StoredResults:
                 raise GsanetError(f"{file} exists already: rename it, or replace it with `gsanet render --overwrite`")
 
 
+def open_part(source: ClipSpec, summary: Summary) -> Clip:
+    """The frames of a *source* that the run with this *summary* has segmented."""
+    time_range = TimeRange(**summary.part)
+    fps = Fraction(summary.fps * time_range.every).limit_denominator(1001)  # for images, which have none
+    return open_clip(source, fps=fps, **time_range.to_dict())
+
+
 def _is_only_in(summary: Summary, other: Summary, path: Path) -> bool:
     return is_output_of(path, summary) and not is_output_of(path, other)
 
@@ -329,5 +338,7 @@ def _find_clip(summary: Summary, out: Path, moved: str | os.PathLike[str] | None
             if is_same and not spec.is_stream and not spec.missing_message:
                 return spec
     if moved is not None:
-        raise GsanetError(parse_clip(moved).missing_message or f"{moved} is not the clip of {out}, or has changed")
+        if missing := parse_clip(moved).missing_message:
+            raise GsanetError(missing)
+        raise OtherClipError(f"{moved} is not the clip of {out}, or has changed")
     raise GsanetError(f"{names[0]}, the clip of {out}, is not there or has changed: --clip says where it is now")
