@@ -120,7 +120,7 @@ def _quick_commands(short_clip, tiny_model, monkeypatch):
         "evaluation.profile.profile_stages": lambda *_, **__: dict.fromkeys(profile.STAGES, 1.0),
         "evaluation.profile.profile_networks": lambda *_: {},
         "training.adapt.adapt": lambda *_, **__: tiny_model,
-        "weights.published.import_published": lambda _: (tiny_model, Mock(used=1, unused=[])),
+        "model_files.published.import_published": lambda _: (tiny_model, Mock(used=1, unused=[])),
     }.items():
         monkeypatch.setattr(f"gsanet.{name}", replacement)
     monkeypatch.setattr("uvicorn.Server.run", Mock())
