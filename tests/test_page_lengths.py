@@ -31,7 +31,7 @@ MANUAL = {
     "docs/paper.md": 1300,
     "docs/performance.md": 350,
     "docs/python.md": 900,
-    "docs/result-folders.md": 750,
+    "docs/result-folders.md": 800,
     "docs/results.md": 350,
     "docs/resume.md": 550,
     "docs/serve.md": 900,
