@@ -6,7 +6,7 @@ from fractions import Fraction
 
 import numpy as np
 
-from gsanet.runtime.interface import Prediction
+from gsanet.runtime.interface import Prediction, Runtime
 from gsanet.video import Clip, Frame
 from tiny import TINY
 
@@ -41,13 +41,10 @@ class Counting(Clip):
             self.alive -= 1
 
 
-class EmptyRuntime:
+class EmptyRuntime(Runtime):
     """A runtime that returns empty masks."""
 
     name, config, device, precision, workers, batch = "torch", TINY, "cpu", "float32", 2, 1
-
-    def limit_threads(self, others):
-        pass
 
     def encode_references(self, pictures):
         return [None for _ in pictures]

@@ -94,16 +94,19 @@ class FakeTracker(Tracker):
         return probability
 
 
-_fake_gsanet, _fake_tracker = cache(FakeGSANet), cache(FakeTracker)
+@cache
+def _shared(kind):
+    """As with the real networks, a process has one of each kind."""
+    return kind()
 
 
 def _load_runtime(model="lite", runtime="auto", device="auto", precision="auto"):
     is_default = model == "lite" and runtime == device == precision == "auto"
-    return _fake_gsanet() if is_default else load_runtime(model, runtime, device, precision)
+    return _shared(FakeGSANet) if is_default else load_runtime(model, runtime, device, precision)
 
 
 def _load_tracker(files, devices):
-    return _fake_tracker() if files == LITE.tracker else load_tracker(files, devices)
+    return _shared(FakeTracker) if files == LITE.tracker else load_tracker(files, devices)
 
 
 def _load_propagation(files, device):

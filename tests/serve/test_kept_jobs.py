@@ -114,7 +114,7 @@ def test_the_source_of_a_job_stays(start):
     [
         (lambda job: json.dumps(job | {"options": {"sharpen": 1}}), "sharpen", True),
         (lambda job: json.dumps(job | {"state": "paused"}), "job.json: state", True),
-        (lambda job: json.dumps(job | {"format": 3}), "job.json: format", True),
+        (lambda job: json.dumps(job | {"format": job["format"] + 1}), "job.json: format", True),
         (lambda job: json.dumps(job)[:40], "Invalid JSON", False),
         (lambda job: "", "Invalid JSON", False),
         (lambda job: "[]", "job.json", False),

@@ -57,6 +57,7 @@ def test_a_drag_moves_the_title_where_it_shows(page):
     page.click("#reset")
     assert page.input_value("#title-text") == "HELLO"
     page.fill("#title-text", "TYPO")
+    page.locator("#title-text").blur()  # in the field, the browser undoes the typing
     for _ in range(4):
         page.keyboard.press("Control+z")
     assert np.array_equal(canvas_image(page), start)

@@ -19,7 +19,7 @@ def batch(library):
     style = replace(samples.STYLE, photographs=0, videos=0, pans=0)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(samples, "segment_keyframe", lambda rng, tracker, frame: frame)
-        patch.setattr(samples, "load_tracker", str)
+        patch.setattr(samples, "load_tracker", lambda files, devices: None)
         clips = [samples.render_frames(library, style, "", np.random.default_rng(seed)) for seed in range(3)]
     return Batch.of(Clips.stack(clips, "cpu"))
 

@@ -2,6 +2,7 @@
 
 import json
 import logging
+import shutil
 import sys
 from dataclasses import asdict, replace
 from fractions import Fraction
@@ -29,6 +30,7 @@ from gsanet.utils.masks import eroded
 from gsanet.video.images.io import read_mask, write_ids, write_mask, write_rgb
 from gsanet.video.inputs.clip_spec import parse_clip
 from gsanet.video.inputs.fingerprint import source_fingerprint
+from real_networks import LITE
 from summaries import summary_text
 
 pytestmark = pytest.mark.fake_networks
@@ -381,16 +383,17 @@ def test_an_empty_mask_changes_only_its_frame_and_says_so(results, monkeypatch, 
 
 def test_the_options_and_the_network_of_the_first_run_hold(results, monkeypatch):
     file, names, used = results / "summary.json", set(), []
-    options = {"clean": False, "keyframe_interval": 3, "refine": str(file)}
+    tracker = shutil.copy(LITE.tracker.decoder, results / "own.onnx")
+    options = {"clean": False, "keyframe_interval": 3, "refine": str(tracker)}
     file.write_text(json.dumps({**json.loads(file.read_text()), "options": options}))
-    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda name, *_: names.add(name) or Network())
+    monkeypatch.setattr("gsanet.segment.networks.load.load_tracker", lambda own, _: names.add(own.decoder) or Network())
     follow = directions.follow_objects
     monkeypatch.setattr(
         directions, "follow_objects", lambda *args, **more: used.append(args[2].options) or follow(*args, **more)
     )
     paint(results, 4)
     correct_results(results)
-    assert (names, used[0].clean, used[0].keyframe_interval) == ({str(file)}, False, 3)
+    assert (names, used[0].clean, used[0].keyframe_interval) == ({tracker}, False, 3)
 
 
 def test_the_warning_for_a_moved_tracker_names_the_license(results):
