@@ -6,13 +6,12 @@ from dataclasses import astuple, replace
 
 import numpy as np
 import pytest
-from PIL import Image
 
 from gsanet import GsanetError, Segmenter, segment_to_folder
 from gsanet.model_files.fine_tuning import file_chooses_object
 from gsanet.model_files.models import Model, find_model, packaged_model, packaged_models
 from gsanet.model_files.packaged import find_weights, license_of
-from gsanet.results.store.summary import read_summary, write_summary
+from gsanet.results.store.summary import read_summary
 
 FREE = packaged_model("free")
 
@@ -85,7 +84,9 @@ def test_the_files_of_a_model_may_have_any_names(folder):
         if part != "encoder"
     }
     change(folder, tracker=files)
-    chosen = Segmenter.from_pretrained(folder, device="cpu").networks.chosen.model
+    networks = Segmenter.from_pretrained(folder, device="cpu").networks
+    chosen = networks.chosen.model
+    assert networks.options.refine == str(folder.resolve())  # a correction finds them by this option
     assert (chosen.tracker.detector.name, chosen.tracker.choice.name) == ("detector", "choice")
 
 
@@ -107,7 +108,7 @@ def test_a_damaged_model_names_the_cause(folder, values, message):
 @pytest.mark.process
 def test_a_folder_runs_its_own_networks(folder, tmp_path, tiny_frames):
     own, packaged = (Segmenter.from_pretrained(name, device="cpu", refine_size=112) for name in (folder, "free"))
-    assert own.options.refine == str(folder.resolve()) and own.networks.free_weights
+    assert own.options.refine == str(find_model(folder).tracker.decoder) and own.networks.free_weights
     assert own.options.matting == str(find_model(folder).matting) and own.options.given.keys() == {
         "quality",
         "refine_size",
@@ -118,17 +119,3 @@ def test_a_folder_runs_its_own_networks(folder, tmp_path, tiny_frames):
     first.save(tmp_path / "photo.jpg")
     summary = read_summary(segment_to_folder(tmp_path / "photo.jpg", tmp_path / "out", segmenter=own, save="cutout"))
     assert summary.refine_hash and summary.matting_file == own.options.matting
-
-
-@pytest.mark.process
-def test_results_that_name_the_tracker_of_a_folder_resume_with_that_folder(folder, tmp_path, tiny_frames):
-    """Up to 0.8, the option `refine` of such a run was this file."""
-    Image.fromarray(tiny_frames[0]).save(photo := tmp_path / "photo.png")
-    as_in_format_1(folder)
-    own = Segmenter.from_pretrained(folder, device="cpu", refine_size=112)
-    out = segment_to_folder(photo, tmp_path / "out", segmenter=own, save="masks")
-    summary = read_summary(out)
-    summary.options["refine"] = str(find_model(folder).tracker.decoder)
-    write_summary(out, summary)
-    segment_to_folder(photo, tmp_path / "out", segmenter=own, save="masks", existing="resume")
-    assert read_summary(out) == summary

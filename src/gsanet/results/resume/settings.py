@@ -209,8 +209,6 @@ def _as_in_this_run(stored: Summary, wanted: ResultSettings, options: Options) -
     current = without_folders(wanted.options)
     choices = (stored.given, *stored.earlier_release.other_given)
     possible = [_options_for(given, stored.options, current) for given in choices]
-    if stored.refine_hash and stored.refine_hash == wanted.refine_hash:  # a folder and its tracker's file are the same
-        possible = [own | {"refine": current["refine"]} for own in possible]
     converted = stored.replace(
         **{name: getattr(wanted, name) for name in same}, options=current if current in possible else possible[0]
     )

@@ -75,10 +75,20 @@ def model_defaults(model: Model, options: Options) -> dict[str, Any]:
     packaged = commercial_model() if model.commercial_use else packaged_models().get(DEFAULT_MODEL)
     defaults = {}
     if options.refine == DEFAULT_MODEL:
-        defaults["refine"] = packaged.name if packaged and packaged.tracker == model.tracker else str(model.folder)
+        defaults["refine"] = _name_of_tracker(model, packaged)
     if not (options.chosen_matting or (packaged and packaged.matting == model.matting)):
         defaults["matting"] = str(model.matting or NONE)
     return defaults
+
+
+def _name_of_tracker(model: Model, packaged: Model | None) -> str:
+    """The name of the *packaged* model or the decoder's file, if that gives the same networks. Otherwise the folder."""
+    if packaged:
+        for name in (packaged.name, str(model.tracker.decoder)):
+            other = with_tracker(packaged, name)
+            if (other.tracker, other.propagation) == (model.tracker, model.propagation):
+                return name
+    return str(model.folder)
 
 
 def choose_networks(model: Model, options: Options, is_tracker: Callable[[Path], bool]) -> ChosenNetworks:
