@@ -12,6 +12,7 @@ import cv2
 import numpy as np
 
 from gsanet.cli.main import main
+from gsanet.migrations.tracker import SUBJECT_WEIGHTS
 from gsanet.model_files.file_hash import hash_weights
 from gsanet.model_files.header import read_config
 from gsanet.model_files.packaged import find_weights
@@ -79,6 +80,8 @@ class FakeMatting:
 
 class FakeTracker(Tracker):
     """Returns its soft mask, and detects nothing. A click adds or removes a disk."""
+
+    subject_weights = SUBJECT_WEIGHTS  # for subclasses that detect
 
     def encode(self, image, box, side=INPUT_SIDE, expected=None):
         wait_until(lambda: not Path(gettempdir(), PAUSE).exists())
