@@ -4,7 +4,7 @@ import math
 import os
 from collections.abc import Iterable
 from contextlib import closing
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, field, replace
 from itertools import tee
 from pathlib import Path
 
@@ -70,8 +70,16 @@ def open_at_any_size(
         other = open_part(source, original.summary)
         if difference := _difference(original.clip, other):
             raise GsanetError(f"{clip} is not the clip of {folder}: {difference}") from None
-    values = {own.name: getattr(original, own.name) for own in fields(original)}
-    return ResizedResults(**values | {"source": source, "clip": other}, original=original)
+    return ResizedResults(
+        folder,
+        original.state,
+        original.summary,
+        source,
+        other,
+        original.chosen_matting,
+        original.devices,
+        original=original,
+    )
 
 
 def _difference(first: Clip, other: Clip) -> str | None:
