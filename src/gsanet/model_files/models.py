@@ -147,6 +147,11 @@ def model_for(free_weights: bool) -> Model:
     return commercial_model() if free_weights else packaged_model(DEFAULT_MODEL)
 
 
+def installed_model_for(free_weights: bool) -> Model | None:
+    """As :func:`model_for`. None if a commercial product has deleted that model."""
+    return commercial_model() if free_weights else packaged_models().get(DEFAULT_MODEL)
+
+
 def find_model(name_or_path: str | os.PathLike[str]) -> Model | None:
     """The packaged model with this name, or the model in this folder. None for anything else, such as a file."""
     name = os.fspath(name_or_path)

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.model_files.models import DEFAULT_MODEL, commercial_model, is_model_name, packaged_models
+from gsanet.model_files.models import installed_model_for, is_model_name
 from gsanet.results.doubtful_frames import DoubtfulFrames
 from gsanet.results.store.summary import MaskStatistics, ShotSummary
 from gsanet.segment.matting.network import NONE, open_matting
@@ -30,7 +30,7 @@ def matting_hash(file: Path | None) -> str | None:
     """Name or hash of a matting network. A wrong file raises a GsanetError, before the clip is segmented."""
     if file is None:
         return NONE
-    for model in (packaged_models().get(DEFAULT_MODEL), commercial_model()):  # ``base`` has the network of the first
+    for model in map(installed_model_for, (False, True)):  # ``base`` has the network of the first
         if model and model.matting == file:
             return model.name
     open_matting(file, "cpu")

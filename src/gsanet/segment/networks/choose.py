@@ -1,4 +1,4 @@
-"""Turns the options ``refine`` and ``matting`` into the files of a run. No code behind this module reads them."""
+"""Turns the options ``refine`` and ``matting`` into the files of a run."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -10,10 +10,10 @@ from gsanet.model_files.models import (
     DEFAULT_MODEL,
     Model,
     commercial_model,
+    installed_model_for,
     is_model_name,
     model_for,
     packaged_model,
-    packaged_models,
 )
 from gsanet.model_files.packaged import find_sam2, is_tracker_file, with_tracker
 from gsanet.runtime.interface import Runtime
@@ -72,7 +72,7 @@ def _check_license(model: Model, options: Options) -> None:
 
 def model_defaults(model: Model, options: Options) -> dict[str, Any]:
     """Options that name the networks of a *model*. A summary stores them, so that a correction finds these again."""
-    packaged = commercial_model() if model.commercial_use else packaged_models().get(DEFAULT_MODEL)
+    packaged = installed_model_for(model.commercial_use)
     defaults = {}
     if options.refine == DEFAULT_MODEL:
         defaults["refine"] = _name_of_tracker(model, packaged)
