@@ -29,7 +29,7 @@ from two_shots import ColorGSANet
 
 from fake_networks import FakeMatting
 from gsanet.preview.correct.chosen_masks import ChosenMask, kept_ids, prompt_indices
-from gsanet.preview.correct.losses import Loss, compare_masks, describe_losses
+from gsanet.preview.correct.losses import LostChoice, compare_masks, describe_losses
 from gsanet.preview.correct.marked_shots import MarkedShot, with_unused_ids
 from gsanet.segment.networks.detector import Detection, Kind
 from gsanet.segment.prompts.follow import follow_objects
@@ -188,7 +188,7 @@ def test_the_losses_of_a_frame(new, causes):
 
 
 def test_a_sentence_names_three_times():
-    (sentence,) = describe_losses(Loss(time, "unwanted") for time in (61.5, 1, 1, 2, 70))
+    (sentence,) = describe_losses(LostChoice(time, "unwanted") for time in (61.5, 1, 1, 2, 70))
     assert sentence.endswith("at 0:01.00, 0:02.00, 1:01.50 and later.")
 
 

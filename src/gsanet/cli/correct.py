@@ -14,7 +14,7 @@ from gsanet.cli.progress import frame_progress
 from gsanet.cli.stopping import finish_command, handle_stop
 
 if TYPE_CHECKING:
-    from gsanet.results.correct.command import Corrected
+    from gsanet.results.correct.command import CorrectionResult
 
 
 @command(
@@ -86,7 +86,7 @@ def _outcome(folder: Path, names: list[str]) -> str:
     return "followed from" if any(read_stored_mask(files[name]).any() for name in names) else "emptied only"
 
 
-def _changes(folder: Path, done: Corrected) -> str:
+def _changes(folder: Path, done: CorrectionResult) -> str:
     """Names the changed frames as runs, such as ``00003 to 00017``, and their sheet."""
     from gsanet.results.store.stored_masks import find_masks
     from gsanet.video.inputs.image_sequence import shorten_list

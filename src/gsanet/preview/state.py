@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from gsanet.preview.correct.losses import Loss
+from gsanet.preview.correct.losses import LostChoice
 from gsanet.preview.correct.marked_shots import MarkedShot
 from gsanet.preview.correct.unfinished import Unfinished, WaitingStep
 from gsanet.preview.frames import PreviewFrame, PreviewPosition
@@ -46,7 +46,7 @@ class PreviewState:
     """ID of each separate region that marks have added -> ID of the object with which it stays, or 0."""
     outside: list[MarkedShot] = field(default_factory=list)
     """The corrected shots outside the part. A later job with their frames starts from their masks."""
-    losses: list[Loss] = field(default_factory=list)
+    losses: list[LostChoice] = field(default_factory=list)
     """The choices that new runs have not repeated. Each stays until the user corrects its shot again."""
 
     @property

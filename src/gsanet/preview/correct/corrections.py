@@ -8,7 +8,7 @@ from typing import Any
 
 from gsanet.preview.correct.chosen_masks import ChosenMask, sample_indices
 from gsanet.preview.correct.drafts import Drafts
-from gsanet.preview.correct.losses import Loss, check_clicks
+from gsanet.preview.correct.losses import LostChoice, check_clicks
 from gsanet.preview.correct.new_run import find_losses, follow_corrected
 from gsanet.preview.correct.request import AFTER, BEFORE, DRAFTS, EARLIER_MASKS, MASKS, CorrectionRequest
 from gsanet.preview.correct.unfinished import Unfinished, WaitingStep
@@ -61,7 +61,7 @@ class JobCorrections:
         begun = preview.corrections[: preview.applied]
         self._corrector = Corrector(clip, networks, drafts, self._corrected, begun, lambda _: self._write_masks())
         self.unfinished = _planned_work(preview, request)
-        self.losses: list[Loss] = [*find_losses(request.masks, clip, drafts)]
+        self.losses: list[LostChoice] = [*find_losses(request.masks, clip, drafts)]
         self.lacks_frames = next(clip.frames_at([len(drafts.views)]), None) is not None
 
     def run(self, progress: Progress) -> None:

@@ -23,7 +23,7 @@ _NAMED_TIMES = 3
 """Maximum number of times in a sentence."""
 
 
-class Loss(NamedTuple):
+class LostChoice(NamedTuple):
     """A choice that does not hold."""
 
     time: float
@@ -31,7 +31,7 @@ class Loss(NamedTuple):
     cause: Cause
 
 
-def compare_masks(time: float, chosen: Ids, new: Mask) -> Iterator[Loss]:
+def compare_masks(time: float, chosen: Ids, new: Mask) -> Iterator[LostChoice]:
     """The losses in the *new* mask (H,W) of a frame with the *chosen* objects. Other outlines and specks are none."""
 
     def is_mostly(region: Mask, pixels: Mask) -> bool:
@@ -39,19 +39,19 @@ def compare_masks(time: float, chosen: Ids, new: Mask) -> Iterator[Loss]:
 
     removed = chosen == OTHER
     if any(is_mostly(chosen == id, ~new) for id in visible_ids(chosen) if id != OTHER):
-        yield Loss(time, "missing")
+        yield LostChoice(time, "missing")
     if is_mostly(removed, new) or is_mostly(new, removed | (chosen == 0)):
-        yield Loss(time, "unwanted")
+        yield LostChoice(time, "unwanted")
 
 
-def check_clicks(step: Correction, after: Ids) -> Iterator[Loss]:
+def check_clicks(step: Correction, after: Ids) -> Iterator[LostChoice]:
     """The loss of a *step* if the object IDs (H,W) *after* it contradict its last click."""
     for mark in step.all_marks[-1:]:
         if not mark.width and bool(after[Click(*mark.points[0]).pixel(after.shape)]) != mark.keep:
-            yield Loss(step.time, "click")
+            yield LostChoice(step.time, "click")
 
 
-def describe_losses(losses: Iterable[Loss]) -> list[str]:
+def describe_losses(losses: Iterable[LostChoice]) -> list[str]:
     """One sentence for each cause."""
     times: dict[Cause, list[str]] = {}
     for time, cause in sorted({*losses}):

@@ -10,7 +10,7 @@ import numpy as np
 
 from gsanet.preview.correct.chosen_masks import ChosenMask, prompt_indices
 from gsanet.preview.correct.drafts import Drafts
-from gsanet.preview.correct.losses import Loss, compare_masks
+from gsanet.preview.correct.losses import LostChoice, compare_masks
 from gsanet.preview.correct.request import EARLIER_MASKS, CorrectionRequest
 from gsanet.preview.missing_frames import has_chosen_objects
 from gsanet.preview.shots import without_objects
@@ -96,7 +96,7 @@ def follow_corrected(
             yield result.copy_with(painted=painted_in_frame(steps, result.index, size))
 
 
-def find_losses(chosen: Iterable[ChosenMask], clip: Clip, drafts: Drafts) -> Iterator[Loss]:
+def find_losses(chosen: Iterable[ChosenMask], clip: Clip, drafts: Drafts) -> Iterator[LostChoice]:
     """Compares the *drafts* of a new run through a *clip* with the *chosen* masks from before it."""
     size = clip.height, clip.width
     for index, mask in _by_index(chosen, clip).items():

@@ -19,7 +19,7 @@ log = logging.getLogger("gsanet")
 type Places = str | Sequence[Any]
 
 
-class Corrected(NamedTuple):
+class CorrectionResult(NamedTuple):
     """What :func:`correct` has done. Frames have the names of their masks, such as ``00042``."""
 
     marked: list[str]
@@ -45,7 +45,7 @@ def correct(
     matting: str | os.PathLike[str] | None = None,
     progress: Progress | None = None,
     on_commit: OnCommit | None = None,
-) -> Corrected:
+) -> CorrectionResult:
     """Carries clicks and painted masks through their shots, and writes all outputs of a result folder again.
 
     Only what continues such a change is replaced. Painted masks stay exactly as they are, also in later corrections. If
@@ -81,15 +81,15 @@ def correct(
     if undo:
         if kept or removed or frames:
             raise GsanetError("--undo takes no --keep, --remove or --frames: give these to the next command")
-        return Corrected([], undo_correction(folder, **common))
+        return CorrectionResult([], undo_correction(folder, **common))
     changes, names = ChangeSheet(), [*map(str, [frames] if isinstance(frames, str) else frames)]
     marked = correct_results(folder, keep=kept, remove=removed, frames=names, on_change=changes.add, **common)
     if sheet is not None and changes.names:
         try:
-            return Corrected(marked, changes.names, changes.save(Path(sheet).expanduser()))
+            return CorrectionResult(marked, changes.names, changes.save(Path(sheet).expanduser()))
         except (GsanetError, OSError) as error:  # after an error, the user would correct again
             log.warning("the correction is done, but its sheet is missing: %s", error)
-    return Corrected(marked, changes.names)
+    return CorrectionResult(marked, changes.names)
 
 
 def _as_texts(places: Places) -> list[str]:

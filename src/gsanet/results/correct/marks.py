@@ -6,7 +6,7 @@ from functools import reduce
 
 import numpy as np
 
-from gsanet.results.correct.options import Box, Correction, Mark
+from gsanet.results.correct.options import BoxMark, Correction, Mark
 from gsanet.results.correct.strokes import paint, painted_pixels
 from gsanet.results.correct.things import thing_at
 from gsanet.segment.engine.objects import ObjectManager
@@ -55,8 +55,8 @@ def _apply_in_order(frame: FrameFeatures, before: Ids, correction: Correction, e
         mask = ids > 0
         if mark.width:
             changed = paint(mask, mark)
-        elif isinstance(mark, Box):
-            changed = _after_box(frame, ids, to_click(mark))
+        elif isinstance(mark, BoxMark):
+            changed = _apply_box(frame, ids, to_click(mark))
         else:
             clicks = [*(click for click in clicks if mask[click.pixel(frame.size)] == click.on_object), to_click(mark)]
             clicked = _after_last_click(frame, ids, clicks, correction)
@@ -68,7 +68,7 @@ def _apply_in_order(frame: FrameFeatures, before: Ids, correction: Correction, e
     return ids
 
 
-def _after_box(frame: FrameFeatures, ids: Ids, box: Click) -> Mask:
+def _apply_box(frame: FrameFeatures, ids: Ids, box: Click) -> Mask:
     """The mask (H,W) with the thing in a *box*, or without it and the loose pieces there."""
     mask, region = ids > 0, box.region(frame.size)
     thing = object_mask(segment_at_clicks(frame, [box._replace(on_object=True)]))
@@ -125,7 +125,7 @@ def _painted_ids(ids: Ids, strokes: Sequence[Mark], id: int | None) -> Ids:
 
 def to_click(mark: Mark) -> Click:
     """A *mark* that is no stroke, as the tracker takes it."""
-    return Click(*mark.points[0], mark.keep, *(mark.size if isinstance(mark, Box) else ()))
+    return Click(*mark.points[0], mark.keep, *(mark.size if isinstance(mark, BoxMark) else ()))
 
 
 def _clicked_ids(frame: FrameFeatures, ids: Ids, clicks: Sequence[Click], correction: Correction) -> Ids:

@@ -47,7 +47,7 @@ class Mark:
 
 
 @config_dataclass
-class Box(Mark):
+class BoxMark(Mark):
     """A box around a part, from ``gsanet correct``. Its point is its center."""
 
     size: tuple[NonNegativeFloat, NonNegativeFloat] = (0, 0)

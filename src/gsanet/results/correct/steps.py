@@ -16,7 +16,7 @@ from gsanet.results.correct.folder_store import FolderMasks, FolderStore
 from gsanet.results.correct.journal import CorrectionJournal
 from gsanet.results.correct.marks import to_click
 from gsanet.results.correct.mends import CorrectedFrame
-from gsanet.results.correct.options import Box, Correction, Mark
+from gsanet.results.correct.options import BoxMark, Correction, Mark
 from gsanet.results.correct.painted_masks import before_painting
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.segment.label_images import Ids
@@ -67,7 +67,7 @@ def _to_mark(place: PointOrBox, clip: Clip, keep: bool) -> Mark:
     if not place.width:
         return Mark(((place.x, place.y),), keep=keep)
     width, height = min(place.width, clip.width - place.x), min(place.height, clip.height - place.y)
-    return Box(((place.x + width / 2, place.y + height / 2),), keep=keep, size=(width, height))
+    return BoxMark(((place.x + width / 2, place.y + height / 2),), keep=keep, size=(width, height))
 
 
 def plan_steps(stored: StoredResults, edited: Set[int], clicks: Mapping[int, Correction]) -> list[FolderStep]:

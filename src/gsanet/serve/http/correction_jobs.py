@@ -6,7 +6,7 @@ from dataclasses import replace
 from math import inf
 
 from gsanet.model_files.models import commercial_model
-from gsanet.preview.correct.losses import Loss
+from gsanet.preview.correct.losses import LostChoice
 from gsanet.preview.correct.marked_shots import CorrectedPreview, MarkedShot, split_shots, with_unused_ids
 from gsanet.preview.correct.options import Corrections
 from gsanet.preview.correct.request import AFTER, BEFORE, EARLIER_MASKS, EARLIER_PREVIEW, MASKS, CorrectionRequest
@@ -138,14 +138,14 @@ def _waiting_steps(source: ServedJob) -> list[tuple[int, WaitingStep]]:
     return [(frame_index(source, own.correction), own) for own in source.preview.unfinished.waiting]
 
 
-def _remaining_losses(preview: PreviewState, new: Steps) -> list[Loss]:
+def _remaining_losses(preview: PreviewState, new: Steps) -> list[LostChoice]:
     """The losses of a *preview* outside the shots with *new* corrections. The user has seen those shots."""
     shots = shots_at(preview.views, (index for index, _ in new))
     seen = {preview.views[index].time for shot in shots for index in shot}
     return [loss for loss in preview.losses if loss.time not in seen]
 
 
-def _carried_losses(source: ServedJob) -> list[Loss]:
+def _carried_losses(source: ServedJob) -> list[LostChoice]:
     """The losses that the masks of *source* pass on. Another part may reach the distant corrections."""
     return [loss for loss in source.preview.losses if loss.cause != "distant"]
 
@@ -161,7 +161,7 @@ def _marked_shots(source: ServedJob, new: Steps) -> list[MarkedShot]:
 
 def _with_marked_shots(
     queue: JobQueue, source: ServedJob, part: TimeRange, shots: Sequence[MarkedShot]
-) -> tuple[TimeRange, list[Loss]]:
+) -> tuple[TimeRange, list[LostChoice]]:
     """A *part* with the marked *shots* that reach into it, and the losses of those that are too far away.
 
     The tracker carries masks only from frame to frame.
@@ -184,7 +184,7 @@ def _with_marked_shots(
         if min(end, source.upload.media.seconds) - start <= queue.limits.max_seconds:
             part = TimeRange(start, None if end == inf else end)
         elif not split_shots([shot], part)[0]:
-            distant.append(Loss(shot.first, "distant"))
+            distant.append(LostChoice(shot.first, "distant"))
     return part, distant
 
 
