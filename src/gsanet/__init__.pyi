@@ -3,9 +3,9 @@ from .results.clip_file import segment_to_file as segment_to_file
 from .results.clip_folder import segment_to_folder as segment_to_folder
 from .results.correct.command import correct as correct
 from .results.render_again import render as render
+from .segment.live_segmenter import LiveSegmenter as LiveSegmenter
 from .segment.options import Options as Options
 from .segment.result import FrameResult as FrameResult
-from .segment.segmenter import LiveSegmenter as LiveSegmenter
 from .segment.segmenter import Segmenter as Segmenter
 from .utils.errors import GsanetError as GsanetError
 from .utils.version import __version__ as __version__

@@ -60,7 +60,7 @@ def live(
     from gsanet.live.stream import LiveImage, serve_frames, stored_token
     from gsanet.results.render.background import BLUR, TRANSPARENT, open_background
     from gsanet.results.render.edits import Edits
-    from gsanet.segment.engine.private_pipeline import check_private
+    from gsanet.segment.engine.private_pipeline import check_private_choice
     from gsanet.segment.options import NO_BACKDROP
     from gsanet.segment.presets import preset
     from gsanet.segment.segmenter import Segmenter
@@ -72,7 +72,7 @@ def live(
         raise GsanetError("a virtual camera has no transparency: choose another --background")
     size = None if camera_size is None else _parse_size(camera_size)
     options = preset("fast", {"object": object, "backdrop": backdrop or NO_BACKDROP, "matting": matting})
-    check_private(options)
+    check_private_choice(options.choice)
     clip = open_camera(source, size=size, fps=camera_fps) if size or camera_fps is not None else open_clip(source)
     frames, demand, warnings_at_start = LatestValue[LiveImage](), Demand(), len(clip.warnings)
     behind = open_background(text, clip.pixel_aspect, blur, clip.add_note)

@@ -99,9 +99,8 @@ def segment_clip(
         if progress is not None:
             progress(0, clip.length)
         if job.added_outputs and job.previous_summary:
-            stored = StoredResults(
-                job.folder, state, job.previous_summary, job.source, clip, options.matting, segmenter.networks.devices
-            )
+            matting, devices = segmenter.networks.chosen.named_matting, segmenter.networks.devices
+            stored = StoredResults(job.folder, state, job.previous_summary, job.source, clip, matting, devices)
             summary = _add_outputs(stored, job, background, progress, watch)
             return summary.replace(seconds=round(time.perf_counter() - started, 3))  # the file keeps the first run's
         tracked: OptionChanges = {"object": ALL} if "ids" in save and options.choice is None else {}
@@ -261,7 +260,7 @@ def _summary(
         },
         given_masks=" ".join(map(str, given_frames(clip, masks))) if masks else None,
         free_weights=segmenter.networks.free_weights,
-        matting_file=matting_file(segmenter.options.matting),
+        matting_file=matting_file(segmenter.networks.chosen.named_matting),
         device=segmenter.runtime.device,
         refine_device=segmenter.networks.tracker_device,
         saved=sorted(save),

@@ -7,7 +7,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Unpack
 
-from gsanet.model_files.packaged import MATTING_VARIABLE
 from gsanet.results.clip_file import is_output_file
 from gsanet.results.render.edits import EditChanges, Edits
 from gsanet.results.render.framing import Crop
@@ -24,7 +23,7 @@ from gsanet.results.store.other_size import open_at_any_size
 from gsanet.results.store.stored_masks import find_masks, missing_sources
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch
-from gsanet.segment.matting.network import NONE
+from gsanet.segment.networks.choose import NamedMatting
 from gsanet.segment.object_choice import prompt_text
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.utils.errors import GsanetError
@@ -149,11 +148,11 @@ def _crops_of_video(
 
 def _with_matting(stored: StoredResults) -> StoredResults:
     """Chooses the matting network. The packaged one never replaces a file of the user, because of its license."""
-    if not stored.lacks_matting:
+    if stored.matting is not None:
         return stored
     problem = f"the matting network of {stored.folder} is not there or has changed"
     log.warning("%s, so edges are made without a network: --matting says where it is now", problem)
-    return replace(stored, chosen_matting=NONE)
+    return replace(stored, named_matting=NamedMatting(None))
 
 
 def _write_folder(
@@ -209,9 +208,8 @@ def _other_folder(stored: StoredResults, folder: Path, existing: Summary, kinds:
     )
     if not CUTOUTS.isdisjoint(kinds):
         summary.matting = stored.summary.matting
-    # A file may be near only the first folder. That of the variable stays out of summaries, which a server publishes.
-    matting = stored.chosen_matting if os.environ.get(MATTING_VARIABLE) else stored.matting
-    return replace(stored, folder=folder, state=read_state(folder), summary=summary, chosen_matting=matting)
+    # The file of the matting network may be near only the first folder.
+    return replace(stored, folder=folder, state=read_state(folder), summary=summary, named_matting=stored.matting)
 
 
 def _choose_outputs(

@@ -10,7 +10,7 @@ import sys
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Generator, Sequence
 from contextlib import closing, suppress
 from functools import cache
 from multiprocessing.connection import Connection
@@ -19,7 +19,7 @@ from pathlib import Path
 import numpy as np
 import psutil
 
-from gsanet.model_files.models import DEFAULT_MODEL, packaged_model
+from gsanet.model_files.models import DEFAULT_MODEL, model_for, packaged_model
 from gsanet.runtime.load import load_runtime
 from gsanet.runtime.onnx.graph import Graph, GraphRun, Inputs, observe_calls
 from gsanet.runtime.onnx.providers import find_gpu
@@ -27,6 +27,7 @@ from gsanet.runtime.onnx.verdicts import GRAPHS, Verdict, graphs_of, read_verdic
 from gsanet.segment.engine.open_pipeline import open_pipeline
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.presets import preset
+from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import make_folder
 from gsanet.utils.locks import hold_lock
@@ -47,6 +48,15 @@ _TIMED_PASSES = 2
 
 _POLL = 0.2
 """Seconds between two looks at the program that has started the check."""
+
+
+def then_check_gpu(results: Generator[FrameResult], networks: Networks) -> Generator[FrameResult]:
+    """Yields the *results*. After them, an unchecked GPU is checked."""
+    try:
+        yield from results
+    finally:
+        if networks.devices.onnx == "auto":
+            start_check(model_for(networks.free_weights).name)
 
 
 @cache

@@ -14,7 +14,7 @@ from pydantic import BeforeValidator, Field
 from gsanet.model.config import GSANetConfig
 from gsanet.model.input_size import SMALLEST, network_size
 from gsanet.model_files.models import DEFAULT_MODEL
-from gsanet.model_files.packaged import MATTING_VARIABLE, check_onnx_file, is_tracker_file
+from gsanet.model_files.packaged import check_onnx_file, is_tracker_file
 from gsanet.segment.object_choice import ALL, ObjectChoice, parse_object_choice, parse_points, prompt_text
 from gsanet.utils.config import config_dataclass
 from gsanet.utils.errors import GsanetError
@@ -190,7 +190,7 @@ class Options:
     matting: Annotated[str | None, BeforeValidator(_as_text)] = None
     """Network for the edges of cut-outs: lite (non-commercial) or free, both inside the package; none, or an ONNX file.
 
-    None: see :attr:`chosen_matting`."""
+    None: the variable ``GSANET_MATTING``, else the network of the model, which the preset ``fast`` leaves out."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.masks, Mapping) and self.masks:
@@ -320,14 +320,6 @@ class Options:
     def quality(self) -> Quality | None:
         """The preset that these options come from, if there is one."""
         return self._given[0]
-
-    @property
-    def chosen_matting(self) -> str | None:
-        """The option ``matting``, else the variable ``GSANET_MATTING``, else ``none`` with the preset ``fast``.
-
-        None stands for the network of the model.
-        """
-        return self.matting or os.environ.get(MATTING_VARIABLE) or ("none" if self.quality == "fast" else None)
 
     @property
     def has_prompts(self) -> bool:

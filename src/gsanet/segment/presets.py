@@ -29,6 +29,8 @@ class QualityPreset:
 
     The second limit is needed because colors do not show the motion of a dark object before a dark wall.
     """
+    has_matting: bool = True
+    """Whether the matting network of the model makes the edges."""
     keeps_images: bool = False
     """Whether large frames wait with their images, and are decoded only once. A matting network needs this memory."""
     live_waits: bool = True
@@ -46,6 +48,7 @@ QUALITY: dict[Quality, QualityPreset] = {
         link_scale=1 / 2,
         propagation_scales=(0.48, 0.75),
         warps=(40, 2),
+        has_matting=False,
         keeps_images=True,
         live_waits=False,
     ),
@@ -55,7 +58,7 @@ QUALITY: dict[Quality, QualityPreset] = {
 }
 """From ``fast`` to ``best``, the tracker and the propagation network see more pixels, and key frames come more often.
 
-``fast`` has no matting network. ``plain`` is the protocol of the paper: GSA-Net alone, at the model's size.
+``plain`` is the protocol of the paper: GSA-Net alone, at the model's size.
 """
 
 DEFAULT_QUALITY: Quality = "balanced"

@@ -1,41 +1,38 @@
-"""Segments clips and live frames: the Python API."""
+"""Segments clips, and starts live sessions: the Python API."""
 
 import atexit
 import os
 from collections.abc import Callable, Generator, Mapping
-from contextlib import closing, nullcontext, suppress
+from contextlib import closing, suppress
 from copy import copy
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, Unpack
 from weakref import WeakSet
 
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.model_files.models import DEFAULT_MODEL, model_for
+from gsanet.model_files.models import DEFAULT_MODEL
 from gsanet.runtime.interface import Precision, Runtime, RuntimeName
 from gsanet.runtime.load import load_runtime, make_runtime
-from gsanet.segment.engine.live import keyframe_threads
 from gsanet.segment.engine.open_pipeline import open_pipeline
-from gsanet.segment.engine.pipeline import Pipeline
-from gsanet.segment.engine.private_pipeline import PrivatePipeline, check_private
-from gsanet.segment.gpu_check import start_check
+from gsanet.segment.engine.private_pipeline import check_private_choice
+from gsanet.segment.gpu_check import then_check_gpu
+from gsanet.segment.live_segmenter import LiveSegmenter
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import OptionChanges, Options, Quality
 from gsanet.segment.presets import preset, preset_of
+from gsanet.segment.progress import with_progress
 from gsanet.segment.prompts.guidance import follow_prompts, run_pipeline
 from gsanet.segment.result import FrameResult
 from gsanet.segment.resume_point import ResumePoint
 from gsanet.segment.selection.chosen_objects import is_decided
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.threads import heartbeat
 from gsanet.video.clip import DEFAULT_FPS, check_fps
 from gsanet.video.open_clip import Source, open_clip
-from gsanet.video.readers.memory import QueueClip, to_frames, to_rgb_array
+from gsanet.video.readers.memory import to_frames
 
 if TYPE_CHECKING:
-    from typing import Unpack
-
     from gsanet.model.network import GSANet
 
 _open_streams: WeakSet[Generator[FrameResult]] = WeakSet()
@@ -192,8 +189,8 @@ class Segmenter:
         if resume is not None:
             results = _after(resume.last.index, results)
         if progress is not None:
-            results = _with_progress(results, clip.length, progress)
-        results = _then_check_gpu(results, networks)
+            progress(0, clip.length)
+        results = then_check_gpu(with_progress(results, clip.length, progress), networks)
         _open_streams.add(results)
         return results
 
@@ -236,18 +233,21 @@ class Segmenter:
             GsanetError: an option is invalid, or *fps* is not above 0.
         """
         self._require_own_process()
-        options = Networks.of(self.runtime, self.options.change({**changes, "online": True})).options
+        networks = Networks.of(self.runtime, self.options.change({**changes, "online": True}))
+        options = networks.options
         if options.has_prompts:
             raise GsanetError("a live session takes no masks or excluded points: pass the frames to Segmenter.stream")
         options.warn_without_effect()
         if private:
             if slots or wait:
                 raise GsanetError("a private session never waits: leave out slots and wait")
-            check_private(options)
+            check_private_choice(options.choice)
+            if not networks.refines:
+                raise GsanetError("a private session needs the tracker: choose another quality or refine")
             wait = False
         elif slots or options.choice or (wait is None and preset_of(options).live_waits):
             wait = True
-        return LiveSegmenter(self.runtime, options, check_fps(fps), slots, wait, private)
+        return LiveSegmenter(networks, check_fps(fps), slots, wait, private)
 
     def _require_own_process(self) -> None:
         if self.runtime.name == "torch" and os.getpid() != self._process:
@@ -255,71 +255,6 @@ class Segmenter:
                 "this Segmenter belongs to another process, and a fork does not copy the threads of PyTorch: create "
                 'one in each process, start processes with multiprocessing.get_context("spawn"), or use runtime="onnx"'
             )
-
-
-class LiveSegmenter:
-    """Segments single frames without delay, using past frames only. Created by :meth:`Segmenter.live`.
-
-    >>> with segmenter.live(fps=30) as live:  # doctest: +SKIP
-    ...     for image in camera:
-    ...         show(live.step(image).mask)
-    """
-
-    def __init__(
-        self,
-        runtime: Runtime,
-        options: Options,
-        fps: Fraction,
-        slots: bool,
-        wait: bool | None = True,
-        private: bool = False,
-    ) -> None:
-        self._networks = Networks.of(runtime, options)
-        self._slots, self._fps, self._wait, self._private = slots, fps, wait, private
-        self._clip: QueueClip | None = None
-        self._results: Generator[FrameResult] | None = None
-        self._closed = False
-
-    def step(self, image: object, time: float | None = None) -> FrameResult:
-        """Segments the next frame.
-
-        Args:
-            image: uint8 RGB (H,W,3), a PIL image or a tensor. All frames have the same size.
-            time: seconds since the first frame; one frame after the last time if None.
-
-        Raises:
-            GsanetError: *image* is not an image of that size, or the session is closed.
-        """
-        if self._closed:
-            raise GsanetError("this live session is closed: start a new one with Segmenter.live()")
-        if self._clip is None or self._results is None:
-            height, width = to_rgb_array(image, 0).shape[:2]
-            self._clip = QueueClip(height, width, self._fps)
-            pipeline = self._open_pipeline(self._clip)
-            self._results = _then_check_gpu(run_pipeline(pipeline), pipeline.networks)
-        self._clip.push(image, time)
-        result = next(self._results, None)
-        if result is None:
-            raise GsanetError("this live session ended with an error: start a new one with Segmenter.live()")
-        return result
-
-    def _open_pipeline(self, clip: QueueClip) -> Pipeline:
-        with nullcontext() if self._wait else keyframe_threads():
-            if self._private:
-                return PrivatePipeline(self._networks, clip)
-            return open_pipeline(self._networks, clip, slots=self._slots, threads=False, wait=self._wait)
-
-    def close(self) -> None:
-        """Ends the session."""
-        self._closed = True
-        if self._results is not None:
-            self._results.close()
-
-    def __enter__(self) -> LiveSegmenter:
-        return self
-
-    def __exit__(self, *error: object) -> None:
-        self.close()
 
 
 def _can_continue(networks: Networks, resume: ResumePoint) -> bool:
@@ -333,35 +268,6 @@ def _can_continue(networks: Networks, resume: ResumePoint) -> bool:
 def _after(index: int, results: Generator[FrameResult]) -> Generator[FrameResult]:
     with closing(results):
         yield from (result for result in results if result.index > index)
-
-
-def _with_progress(
-    results: Generator[FrameResult], total: int | None, progress: Callable[[int, int | None], object]
-) -> Generator[FrameResult]:
-    done = 0
-
-    def report() -> None:
-        progress(done, total)
-
-    with closing(results):
-        report()
-        while True:
-            with heartbeat(report):
-                result = next(results, None)
-            if result is None:
-                return
-            done = result.index + 1
-            report()
-            yield result
-
-
-def _then_check_gpu(results: Generator[FrameResult], networks: Networks) -> Generator[FrameResult]:
-    """Yields the *results*. After them, an unchecked GPU is checked."""
-    try:
-        yield from results
-    finally:
-        if networks.devices.onnx == "auto":
-            start_check(model_for(networks.free_weights).name)
 
 
 def _resolve_options(options: Options | None, quality: Quality | None, changes: Mapping[str, Any]) -> Options:

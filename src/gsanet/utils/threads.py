@@ -198,16 +198,9 @@ class BackgroundWriter[Item](AbstractContextManager["BackgroundWriter[Item]"]):
     def put(self, item: Item) -> None:
         """Adds an item; blocks while the queue is full."""
         if self._depth == 0:
-            return self._write(item)
+            self._write(item)
+            return
         self._pending.append(self._pool.submit(self._write_next, item))
-        return self._collect()
-
-    def is_idle(self) -> bool:
-        """Whether all items are written. It raises the exception of *write*, as :meth:`put` does."""
-        self._collect()
-        return not self._pending
-
-    def _collect(self) -> None:
         while self._pending and (len(self._pending) > self._depth + 1 or self._pending[0].done()):
             self._pending.popleft().result()
 

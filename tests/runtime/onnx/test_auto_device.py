@@ -94,7 +94,7 @@ def test_a_call_locks_a_gpu_against_other_threads(trusted, monkeypatch, device):
 
 @pytest.mark.parametrize(("device", "checks"), [("auto", 1), ("cpu", 0)])
 def test_the_check_starts_after_the_first_clip(tiny_frames, monkeypatch, device, checks):
-    monkeypatch.setattr("gsanet.segment.segmenter.start_check", cache(gpu_check.start_check.__wrapped__))
+    monkeypatch.setattr("gsanet.segment.gpu_check.start_check", cache(gpu_check.start_check.__wrapped__))
     monkeypatch.setattr(gpu_check, "subprocess", process := Mock())
     segmenter = Segmenter.from_pretrained(quality="plain", size=64, device=device)
     assert [process.Popen.called for _ in segmenter.stream(tiny_frames[:2])] == [False] * 2

@@ -23,7 +23,7 @@ def differences(summary, quality=None, **changes):
         model=summary.model, weights="retrained", options=options_of(quality, **changes), given=as_json(options.given),
         precision="float32", runtime="onnx", part=summary.part,
     )  # fmt: skip
-    return set(other_settings(summary, wanted, options))
+    return set(other_settings(summary, wanted))
 
 
 ED6623D = {

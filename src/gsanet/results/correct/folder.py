@@ -27,13 +27,14 @@ from gsanet.results.doubtful_frames import DoubtfulFrames, Run, contains
 from gsanet.results.render.ground_truth import PANELS
 from gsanet.results.render.two_passes import Progress, Results
 from gsanet.results.store.annotations import encode_rle
-from gsanet.results.store.clip_summary import matting_file
+from gsanet.results.store.clip_summary import matting_file, matting_hash
 from gsanet.results.store.find_results import find_results
 from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
 from gsanet.results.store.stored_results import PendingResults, StoredResults
 from gsanet.results.store.summary import Summary
+from gsanet.segment.matting.network import NONE
 from gsanet.segment.networks.choose import replaces_packaged_networks
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options
@@ -309,7 +310,8 @@ class _Progress:
 def _networks(stored: StoredResults) -> Networks:
     """Those of the first run."""
     is_named_model, refine = is_model_name(stored.summary.model), stored.options.get("refine")
-    is_own = not is_named_model and replaces_packaged_networks(refine, stored.matting)
+    matting = stored.cutout_fields["matting"]
+    is_own = not is_named_model and replaces_packaged_networks(refine, matting_hash(matting))
     model = model_for(stored.summary.free_weights or is_own)
     refine = refine or model.name
     if is_tracker_file(refine) and not Path(refine).exists():
@@ -321,6 +323,6 @@ def _networks(stored: StoredResults) -> Networks:
     given = stored.summary.given
     quality = given.get("quality")  # a preset also has settings that no option shows
     following = {name: value for name, value in (given if quality else stored.options).items() if name in _FOLLOWING}
-    changes: dict[str, Any] = following | {"refine": refine, "matting": stored.matting}
+    changes: dict[str, Any] = following | {"refine": refine, "matting": matting or NONE}
     options = preset(quality, changes) if quality else Options(**changes)
     return Networks(options, stored.devices, model=model)

@@ -167,7 +167,7 @@ def skip_finished(
             continue
         wanted = result_settings(segmenter, job.source, job.time_range, save, background, job.edits, truth)
         missing = set(save) - set(stored.saved)
-        differences = other_settings(stored, wanted, segmenter.options)
+        differences = other_settings(stored, wanted, names_matting=bool(segmenter.networks.chosen.matting_option))
         impossible = missing_sources(missing, job.folder, stored.options)
         if differences or impossible:
             message = _other_settings_error(job.folder, stored, differences, impossible)

@@ -2,14 +2,12 @@
 
 import hashlib
 import json
-import os
 import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from gsanet.model_files.models import packaged_models
-from gsanet.model_files.packaged import MATTING_VARIABLE
 from gsanet.results.render.background import background_hash
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
@@ -65,12 +63,12 @@ def hash_settings(
     if clip is None:
         return ""
     masks, backgrounds = mask_settings(segmenter, clip, time_range), background_hash(background)
-    matting = segmenter.options.matting or os.environ.get(MATTING_VARIABLE)
+    matting = segmenter.networks.chosen.named_matting
     settings: Mapping[str, Any] = {
         "options": without_folders(as_json(stream_options(segmenter, clip).given)),
         **{name: value for name, value in masks if name.endswith("_hash") and value},
         "model": segmenter.name if segmenter.name in packaged_models() else masks.weights,
-        "matting": matting and matting_hash(segmenter.networks.chosen.model.matting),
+        "matting": matting and matting_hash(matting.file),
         "part": time_range.to_dict(),
         "content": content,
         "background": backgrounds["background_hash"] or backgrounds["background"],

@@ -168,13 +168,13 @@ def without_folders(options: Mapping[str, Any]) -> dict[str, Any]:
     return names
 
 
-def other_settings(stored: Summary, wanted: ResultSettings, options: Options) -> dict[str, tuple[Any, Any]]:
+def other_settings(stored: Summary, wanted: ResultSettings, names_matting: bool = False) -> dict[str, tuple[Any, Any]]:
     """The settings in which *stored* results differ from the *wanted* ones, each with both values.
 
     Args:
-        options: of the run that wants them.
+        names_matting: whether an option has chosen the wanted matting network.
     """
-    there = _as_in_this_run(stored, wanted, options).model_dump()
+    there = _as_in_this_run(stored, wanted, names_matting).model_dump()
     here = wanted.model_dump(exclude_unset=True, exclude={"given"}) | {"options": without_folders(wanted.options)}
     before, now = stored.given.get("quality"), wanted.given["quality"]
     if there["options"] != here["options"] and None not in (before, now) and before != now:
@@ -191,20 +191,15 @@ def has_other_defaults(stored: Summary, wanted: ResultSettings) -> bool:
     return has_other_options or stored.weights not in (None, wanted.weights)
 
 
-def _as_in_this_run(stored: Summary, wanted: ResultSettings, options: Options) -> Summary:
+def _as_in_this_run(stored: Summary, wanted: ResultSettings, names_matting: bool) -> Summary:
     """The *stored* summary, with the *wanted* value of each setting whose difference does not matter."""
     same = {*_same_networks(stored, wanted), *(name for name in _OPTIONAL if getattr(stored, name) is None)}
     has_same_file = bool(stored.background_hash) and stored.background_hash == wanted.background_hash
     if has_same_file or "composite" not in stored.saved:
         same |= {"background", "background_hash"}
-    is_left_out_by_preset = options.chosen_matting == NONE and options.matting is None
-    if stored.matting == DEFAULT_MODEL and is_left_out_by_preset:
-        same.add("matting")
-    if (
-        stored.earlier_release.model_lacked_matting
-        and is_model_name(wanted.matting or NONE)
-        and options.matting is None
-    ):
+    is_left_out_by_preset = (stored.matting, wanted.matting) == (DEFAULT_MODEL, NONE)
+    is_new_in_model = stored.earlier_release.model_lacked_matting and is_model_name(wanted.matting or NONE)
+    if (is_left_out_by_preset or is_new_in_model) and not names_matting:
         same.add("matting")
     current = without_folders(wanted.options)
     choices = (stored.given, *stored.earlier_release.other_given)

@@ -8,10 +8,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.model_files.models import installed_model_for, is_model_name
+from gsanet.model_files.models import installed_model_for, is_model_name, packaged_models
 from gsanet.results.doubtful_frames import DoubtfulFrames
 from gsanet.results.store.summary import MaskStatistics, ShotSummary
 from gsanet.segment.matting.network import NONE, open_matting
+from gsanet.segment.networks.choose import NamedMatting
 from gsanet.segment.result import FrameResult
 from gsanet.video.inputs.fingerprint import hash_files
 
@@ -38,13 +39,16 @@ def matting_hash(file: Path | None) -> str | None:
 
 
 def is_matting_file(name: str) -> bool:
-    """Whether the option ``matting`` or its :func:`matting_hash` stands for a file of the user."""
+    """Whether a :func:`matting_hash` stands for a file of the user."""
     return name != NONE and not is_model_name(name)
 
 
-def matting_file(matting: str | None) -> str | None:
-    """The absolute path of the option *matting*, if it names a file."""
-    return str(Path(matting).absolute()) if matting and is_matting_file(matting) else None
+def matting_file(named: NamedMatting | None) -> str | None:
+    """The absolute path of a matting network of the user, if a summary may show it."""
+    if not (named and named.is_option and named.file):
+        return None
+    is_packaged = any(named.file == model.matting for model in packaged_models().values())
+    return None if is_packaged else str(named.file.absolute())
 
 
 class ClipSummary:

@@ -76,7 +76,7 @@ def open_at_any_size(
         original.summary,
         source,
         other,
-        original.chosen_matting,
+        original.named_matting,
         original.devices,
         original=original,
     )

@@ -14,7 +14,6 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from gsanet.model_files.models import DEFAULT_MODEL
-from gsanet.model_files.packaged import MATTING_VARIABLE
 from gsanet.results.render.background import DEFAULT_BACKGROUND, background_hash, check_background
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
@@ -32,7 +31,7 @@ from gsanet.results.store.summary import MaskStatistics, Summary, read_summary, 
 from gsanet.results.store.write_loop import write_results
 from gsanet.runtime.devices import CPU, Devices, choose_devices
 from gsanet.segment.motion.flow_source import find_shots
-from gsanet.segment.networks.choose import choose_matting
+from gsanet.segment.networks.choose import NamedMatting, choose_matting, find_named_matting
 from gsanet.segment.options import NO_BACKDROP, Options
 from gsanet.segment.result import CutoutFields, FrameResult
 from gsanet.utils.config import parse_config
@@ -73,8 +72,8 @@ class StoredResults:
     summary: Summary
     source: ClipSpec
     clip: Clip
-    chosen_matting: str | None = None
-    """The option ``matting`` of this run."""
+    named_matting: NamedMatting | None = None
+    """Replaces the matting network of the results."""
     devices: Devices = CPU
 
     @classmethod
@@ -95,8 +94,8 @@ class StoredResults:
             raise no_masks_error(folder)
         _require_own_masks(folder, summary)
         source = _find_clip(summary, folder, moved_clip)
-        chosen_matting = None if matting is None else os.fspath(matting)
-        return cls(folder, state, summary, source, open_part(source, summary), chosen_matting, choose_devices(device))
+        named = find_named_matting(matting, summary.free_weights)
+        return cls(folder, state, summary, source, open_part(source, summary), named, choose_devices(device))
 
     @property
     def saved(self) -> frozenset[str]:
@@ -108,37 +107,33 @@ class StoredResults:
         """Of the run that made the masks."""
         return self.summary.options
 
-    @property
-    def matting(self) -> str | None:
-        """The option ``matting`` for new cut-outs. The stored one holds until the user chooses another."""
-        return self.chosen_matting or os.environ.get(MATTING_VARIABLE) or self._stored_matting
-
     @cached_property
-    def _stored_matting(self) -> str | None:
-        """``none``, a packaged model, or the file with the stored hash. That file may have moved."""
+    def matting(self) -> NamedMatting | None:
+        """The network for new cut-outs. The stored one holds until the user names another.
+
+        None if that is a file of the user that is missing or has changed. The file may have moved.
+        """
+        if self.named_matting:
+            return self.named_matting
         stored = self.summary.matting or DEFAULT_MODEL
         if not is_matting_file(stored):
-            return None if stored == DEFAULT_MODEL else stored
+            return NamedMatting(choose_matting(None if stored == DEFAULT_MODEL else stored, self.summary.free_weights))
         files = [Path(self.summary.matting_file or "")]
         for folder in self._nearby_folders:
             with suppress(OSError):
                 files += folder.glob("*.onnx")
         # Path.is_file() raises an error in a folder of another user.
-        return next((str(file) for file in filter(os.path.isfile, files) if hash_files([file]) == stored), None)
+        found = (file for file in filter(os.path.isfile, files) if hash_files([file]) == stored)
+        return next(map(NamedMatting, found), None)
 
     @property
     def _nearby_folders(self) -> list[Path]:
         """The working directory, and all folders around the results and the clip."""
         return [Path(), *self.folder.absolute().parents, *(self.source.path or self.folder).absolute().parents]
 
-    @property
-    def lacks_matting(self) -> bool:
-        """Whether the cut-outs were made with a matting network of the user that is missing or has changed."""
-        return self.matting is None and self.summary.matting not in (None, DEFAULT_MODEL)
-
     def require_matting(self) -> None:
         """Raises a GsanetError if the packaged matting network would silently replace a file of the user."""
-        if self.lacks_matting:
+        if self.matting is None:
             raise GsanetError(f"the cut-outs of {self.folder} were made with another --matting: give it again")
 
     @property
@@ -146,7 +141,7 @@ class StoredResults:
         """The fields of a :class:`FrameResult` that give its cut-out the edges of these results."""
         may_have_backdrop = self.summary.backdrop or self._has_prompts or "hint" in self.options
         return {
-            "matting": choose_matting(self.matting, self.summary.free_weights),
+            "matting": self.matting.file if self.matting else None,
             "device": self.devices.onnx,
             "backdrop_choice": self.options.get("backdrop", NO_BACKDROP) if may_have_backdrop else NO_BACKDROP,
         }
@@ -290,7 +285,7 @@ class StoredResults:
             summary = summary.replace(
                 crop_box=None,
                 matting=matting_hash(self.cutout_fields["matting"]),
-                matting_file=matting_file(self.chosen_matting) or summary.matting_file,
+                matting_file=matting_file(self.matting) or summary.matting_file,
                 edits=edits.given(),
             )
         return summary

@@ -8,17 +8,16 @@ from gsanet.segment.engine.private_follower import PrivateFollower
 from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
 from gsanet.segment.motion.frames import FrameState
 from gsanet.segment.networks.load import Networks
-from gsanet.segment.options import AUTO, NO_BACKDROP, Options
+from gsanet.segment.object_choice import ObjectChoice
+from gsanet.segment.options import AUTO, NO_BACKDROP
 from gsanet.utils.errors import GsanetError
 from gsanet.video.clip import Clip
 
 
-def check_private(options: Options) -> None:
-    """Raises a GsanetError if a :class:`PrivatePipeline` cannot follow these *options*."""
-    if options.choice and options.choice.object is None:
+def check_private_choice(choice: ObjectChoice | None) -> None:
+    """Raises a GsanetError if a :class:`PrivatePipeline` cannot follow this *choice*."""
+    if choice and choice.object is None:
         raise GsanetError("this live stream has no IDs or hints: choose the object people, animals, largest or all")
-    if options.refine is None:
-        raise GsanetError("a private session needs the tracker: choose another quality or refine")
 
 
 class PrivatePipeline(TrackingPipeline):

@@ -1,5 +1,6 @@
 """Turns the options ``refine`` and ``matting`` into the files of a run."""
 
+import os
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -15,11 +16,22 @@ from gsanet.model_files.models import (
     model_for,
     packaged_model,
 )
-from gsanet.model_files.packaged import find_sam2, is_tracker_file, with_tracker
+from gsanet.model_files.packaged import MATTING_VARIABLE, find_sam2, is_tracker_file, with_tracker
 from gsanet.runtime.interface import Runtime
 from gsanet.segment.matting.network import NONE
 from gsanet.segment.options import Options
+from gsanet.segment.presets import preset_of
 from gsanet.utils.errors import GsanetError
+
+
+@dataclass(frozen=True)
+class NamedMatting:
+    """The matting network that the user has named, in place of that of a model."""
+
+    file: Path | None
+    """None: no network."""
+    is_option: bool = True
+    """Otherwise, it comes from the variable. Summaries omit its path, because a server publishes them."""
 
 
 @dataclass(frozen=True)
@@ -34,6 +46,12 @@ class ChosenNetworks:
     """Name or folder of a SAM 2 that follows the objects. The tracker of the model starts its masks."""
     image_network: Path | None = None
     """A network that segments or corrects single images."""
+    named_matting: NamedMatting | None = None
+
+    @property
+    def matting_option(self) -> NamedMatting | None:
+        """The matting network, if an option has named it."""
+        return self.named_matting if self.named_matting and self.named_matting.is_option else None
 
 
 def model_of(gsanet: Runtime, options: Options) -> Model:
@@ -42,12 +60,15 @@ def model_of(gsanet: Runtime, options: Options) -> Model:
     Raises:
         GsanetError: the options mix weights for commercial use with others.
     """
-    is_free = gsanet.config.free_weights
-    if not (gsanet.networks_of or is_free) and replaces_packaged_networks(options.refine, options.chosen_matting):
-        return commercial_model()
-    model = gsanet.networks_of or model_for(is_free)
-    _check_license(model, options)
+    model = gsanet.networks_of or model_beside_own(gsanet.config.free_weights, options)
+    if gsanet.networks_of or gsanet.config.free_weights or not model.commercial_use:
+        _check_license(model, options)
     return model
+
+
+def model_beside_own(free_weights: bool, options: Options) -> Model:
+    """The packaged model whose networks run beside a GSA-Net of the user. *free_weights* as for :func:`model_for`."""
+    return model_for(free_weights or replaces_packaged_networks(options.refine, _matting_name(options)))
 
 
 def replaces_packaged_networks(refine: str | None, matting: str | None) -> bool:
@@ -76,7 +97,7 @@ def model_defaults(model: Model, options: Options) -> dict[str, Any]:
     defaults = {}
     if options.refine == DEFAULT_MODEL:
         defaults["refine"] = _name_of_tracker(model, packaged)
-    if not (options.chosen_matting or (packaged and packaged.matting == model.matting)):
+    if not (_matting_name(options) or (packaged and packaged.matting == model.matting)):
         defaults["matting"] = str(model.matting or NONE)
     return defaults
 
@@ -100,16 +121,28 @@ def choose_networks(model: Model, options: Options, is_tracker: Callable[[Path],
     Raises:
         GsanetError: there is no such network, or the model's license forbids it.
     """
-    refine, matting = options.refine, options.chosen_matting
-    if matting:
-        model = replace(model, matting=choose_matting(matting, model.commercial_use))
+    refine, named = options.refine, find_named_matting(options.matting, model.commercial_use)
+    if named or not preset_of(options).has_matting:
+        model = replace(model, matting=named.file if named else None)
+    networks = ChosenNetworks(model, refines=refine is not None, named_matting=named)
     if refine is None:
-        return ChosenNetworks(model, refines=False)
+        return networks
     if sam2 := find_sam2(refine):
-        return ChosenNetworks(model, refines=True, sam2=sam2)
+        return replace(networks, sam2=sam2)
     if is_tracker_file(refine) and Path(refine).is_file() and not is_tracker(Path(refine)):
-        return ChosenNetworks(model, refines=True, image_network=Path(refine))
-    return ChosenNetworks(with_tracker(model, refine), refines=True)
+        return replace(networks, image_network=Path(refine))
+    return replace(networks, model=with_tracker(model, refine))
+
+
+def _matting_name(options: Options) -> str | None:
+    """Of the network that replaces that of the model, if there is one."""
+    return options.matting or os.environ.get(MATTING_VARIABLE) or (None if preset_of(options).has_matting else NONE)
+
+
+def find_named_matting(option: str | os.PathLike[str] | None, free_weights: bool) -> NamedMatting | None:
+    """The network of the *option* ``matting``, else that of the variable. See :func:`choose_matting`."""
+    name = option or os.environ.get(MATTING_VARIABLE)
+    return NamedMatting(choose_matting(os.fspath(name), free_weights), is_option=bool(option)) if name else None
 
 
 def choose_matting(name: str | None, free_weights: bool) -> Path | None:

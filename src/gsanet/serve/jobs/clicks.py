@@ -8,14 +8,13 @@ from typing import Any
 
 import numpy as np
 
-from gsanet.model_files.models import DEFAULT_MODEL, is_model_name, model_for
+from gsanet.model_files.models import model_for
 from gsanet.preview.frames import PreviewFrame, decode_ids, encode_mask, read_mask
 from gsanet.results.correct.marks import corrected_ids, features_for_clicks
 from gsanet.results.correct.options import Correction
 from gsanet.results.correct.strokes import marks_in_frame, painted_pixels
 from gsanet.results.correct.things import list_things, segment_things
 from gsanet.runtime.devices import choose_devices
-from gsanet.segment.networks.choose import replaces_packaged_networks
 from gsanet.segment.networks.detector import Kind
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.tracker import FrameFeatures, box_around
@@ -63,16 +62,11 @@ class ClickedMasks(AnsweringProcess):
             RequestError: 422, the frame cannot be read, or the network finds no object at the clicks.
         """
         earlier = marks_in_frame(job.preview.corrections_from(), job.preview.views.index(frame))
-        return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, _needs_free_networks(job))))
+        return bytes(self._answer((job.folder, job.clip, frame, correction, earlier, job.networks.free_weights)))
 
     def things(self, job: ServedJob, frame: PreviewFrame) -> Any:
         """The things in a frame (:func:`gsanet.results.correct.things.list_things`)."""
-        return self.ask((job.folder, job.clip, frame, None, (), _needs_free_networks(job)))
-
-
-def _needs_free_networks(job: ServedJob) -> bool:
-    options, is_own = job.settings.options, not is_model_name(job.model or DEFAULT_MODEL)
-    return job.free_weights or (is_own and replaces_packaged_networks(options.refine, options.chosen_matting))
+        return self.ask((job.folder, job.clip, frame, None, (), job.networks.free_weights))
 
 
 def answer_clicks(pipe: Connection, device: str, free_weights: bool = False) -> None:

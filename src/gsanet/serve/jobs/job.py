@@ -12,6 +12,7 @@ from typing import Any, Literal
 from pydantic import TypeAdapter
 
 from gsanet.migrations.job import migrate_job
+from gsanet.model_files.models import DEFAULT_MODEL, is_model_name, model_for
 from gsanet.preview.correct.request import DRAFTS, EARLIER_PREVIEW, CorrectionRequest
 from gsanet.preview.correct.unfinished import count_until
 from gsanet.preview.download.request import ExportRequest
@@ -19,7 +20,8 @@ from gsanet.preview.finished_frames import FINISHED, read_finished
 from gsanet.preview.frames import PREVIEW, copy_to_preview
 from gsanet.preview.state import PreviewState
 from gsanet.results.correct.options import Correction
-from gsanet.segment.networks.choose import choose_matting
+from gsanet.segment.networks.choose import model_beside_own
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.result import CutoutFields
 from gsanet.serve.jobs.probe import MediaInfo
 from gsanet.serve.jobs.progress import Progress
@@ -127,14 +129,17 @@ class ServedJob:
             return validate_options(self.options)
         return validate_options(self.options, background_file=bool(request.background), behind=request.behind)
 
+    @property
+    def networks(self) -> Networks:
+        """The packaged networks that serve the stored masks of the job."""
+        options, is_packaged = self.settings.options, is_model_name(self.model or DEFAULT_MODEL)
+        model = model_for(self.free_weights) if is_packaged else model_beside_own(self.free_weights, options)
+        return Networks(options, model=model)
+
     def edges(self, device: str) -> CutoutFields:
         """The fields of a result that say how the cut-out of a stored mask gets its edges, on a *device*."""
-        options = self.settings.options
-        return {
-            "device": device,
-            "matting": choose_matting(options.chosen_matting, self.free_weights),
-            "backdrop_choice": options.backdrop,
-        }
+        matting = self.networks.chosen.model.matting
+        return {"device": device, "matting": matting, "backdrop_choice": self.settings.options.backdrop}
 
     @property
     def has_preview(self) -> bool:

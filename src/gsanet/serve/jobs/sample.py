@@ -6,10 +6,10 @@ from typing import Any, Final
 
 import numpy as np
 
-from gsanet.model_files.models import DEFAULT_MODEL
+from gsanet.model_files.models import DEFAULT_MODEL, model_for
 from gsanet.preview.frames import PREVIEW, write_frame
 from gsanet.preview.state import Playback
-from gsanet.segment.networks.choose import choose_matting
+from gsanet.segment.networks.load import Networks
 from gsanet.segment.options import Options
 from gsanet.segment.result import FrameResult, result_from_masks
 from gsanet.serve.jobs.folder import make_job_folder
@@ -64,7 +64,7 @@ def add_sample(queue: JobQueue) -> None:
     make_job_folder(folder)
     shutil.copyfile(sample_clip(), job.folder / job.clip)
     with (job.folder / PREVIEW).open("wb") as file:
-        matting = choose_matting(Options().chosen_matting, queue.free_weights)
+        matting = Networks(Options(), model=model_for(queue.free_weights)).chosen.model.matting
         results = (result.copy_with(matting=matting) for result in sample_results())
         job.preview.views = [write_frame(file, result, None) for result in results]
     job.model = DEFAULT_MODEL
