@@ -33,7 +33,10 @@ from waiting import wait_until
 WITH_FAKE_NETWORKS = [sys.executable, __file__]
 """Takes the place of ``python -m gsanet``."""
 
-SLOT_MAPS = [f"{kind}_{stream}" for stream in ("rgb", "flow") for kind in ("coarse_fg", "fine_fg", "fine_not_bg")]
+_ITERATIONS = [f"iteration{number}_{slot}" for number in range(4) for slot in ("fg", "bg")]
+SLOT_MAPS = [
+    f"{kind}_{stream}" for stream in ("rgb", "flow") for kind in ("coarse_fg", "fine_fg", "fine_not_bg", *_ITERATIONS)
+]
 
 PAUSE = "pause-fake-tracker"
 """The tracker waits while the temporary folder of its process has this file. A job then cannot end too early."""

@@ -256,3 +256,8 @@ def test_slot_maps_are_foreground_probabilities():
         torch.testing.assert_close(maps[f"coarse_fg_{stream}"], difference)
         torch.testing.assert_close(maps[f"fine_fg_{stream}"], (state.similarity[:, -2:-1] + 1) / 2)
         torch.testing.assert_close(maps[f"fine_not_bg_{stream}"], 1 - (state.similarity[:, -1:] + 1) / 2)
+        steps = output.iteration_maps()
+        guided = (cosine_map(state.pixels, state.guided) + 1) / 2
+        torch.testing.assert_close(steps[f"iteration0_bg_{stream}"], guided[:, 1:])
+        torch.testing.assert_close(steps[f"iteration3_fg_{stream}"], maps[f"fine_fg_{stream}"])
+        assert not torch.equal(steps[f"iteration1_fg_{stream}"], steps[f"iteration2_fg_{stream}"])

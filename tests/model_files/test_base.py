@@ -49,7 +49,7 @@ def test_it_finds_the_rabbit_and_gives_slot_maps(segmenter, frames):
     results = list(segmenter.stream(frames, slots=True))
     expected = Segmenter.from_pretrained().segment(frames)
     assert all(region_similarity(result.mask, mask) > 0.7 for result, mask in zip(results, expected, strict=True))
-    assert [len(result.slots) for result in results] == [6] * 3
+    assert [len(result.slots) for result in results] == [22] * 3
 
 
 def test_it_runs_without_pytorch():

@@ -171,7 +171,9 @@ def test_its_gsanet_runs_alone(changes):
     expected, segmenter = next(sample_results()), Segmenter.from_pretrained("free", **changes)
     (result,) = segmenter.stream(expected.image, slots=True)
     assert (
-        segmenter.options.refine is None and result.matting == packaged_model("free").matting and len(result.slots) == 6
+        segmenter.options.refine is None
+        and result.matting == packaged_model("free").matting
+        and len(result.slots) == 22
     )
     assert region_similarity(result.mask, expected.mask) > 0.7
 

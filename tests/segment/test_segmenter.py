@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 from follow_network import NO_FILES
 
+from fake_networks import SLOT_MAPS
 from gsanet.model.config import VARIANTS, variant
 from gsanet.runtime.precision import PRECISIONS, choose_precision
 from gsanet.runtime.torch_runtime import TorchRuntime, choose_device
@@ -46,9 +47,7 @@ def test_one_result_per_frame(gsanet_alone, short_clip):
 
 def test_slot_maps(segmenter, tiny_frames):
     result = next(segmenter.stream(tiny_frames[:2], slots=True))
-    assert sorted(result.slots) == sorted(
-        f"{kind}_{stream}" for kind in ("coarse_fg", "fine_fg", "fine_not_bg") for stream in ("rgb", "flow")
-    )
+    assert sorted(result.slots) == sorted(SLOT_MAPS)
     for values in result.slots.values():
         assert values.shape == (4, 6) and values.dtype == np.float32
         assert values.min() >= 0 and values.max() <= 1

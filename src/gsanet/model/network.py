@@ -11,6 +11,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from gsanet.model.aggregation import cosine_map
 from gsanet.model.backbone import build_backbone, build_shallow_backbone
 from gsanet.model.config import GSANetConfig
 from gsanet.model.edges import EdgeHead
@@ -100,6 +101,20 @@ class GSANetOutput:
                 maps[f"coarse_fg_{name}"] = coarse if logits else coarse.sigmoid()
             for kind, probability in (("fg", (state.fine[:, 0:1] + 1) / 2), ("not_bg", (1 - state.fine[:, 1:2]) / 2)):
                 maps[f"fine_{kind}_{name}"] = torch.logit(probability, eps=1e-6) if logits else probability
+        return maps
+
+    def iteration_maps(self) -> dict[str, Tensor]:
+        """(cos + 1)/2 of each pixel with the slots of each iteration, by name, each (B,1,h,w). No loss uses them.
+
+        ``iteration0_fg_*`` and ``iteration0_bg_*`` show the initial slots 0 and 1.
+        """
+        maps = {}
+        for name, state in self.slots.items():
+            for number, slots in enumerate(state.steps):
+                assert state.pixels is not None
+                similarity = (cosine_map(state.pixels, slots) + 1) / 2
+                maps[f"iteration{number}_fg_{name}"] = similarity[:, 0:1]
+                maps[f"iteration{number}_bg_{name}"] = similarity[:, 1:2]
         return maps
 
 

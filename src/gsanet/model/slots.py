@@ -1,6 +1,6 @@
 """Slot generator and guided slot attention of one stream (docs/method.md, sections 3 and 5)."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import torch
 from torch import Tensor, nn
@@ -25,11 +25,13 @@ class SlotState:
     """Slots after guided slot attention, (B,S,C)."""
     similarity: Tensor
     """Cosine of each pixel with the D features and the S refined slots, (B,D+S,h,w)."""
+    pixels: Tensor | None = None
+    """X_L, (B,C,h,w)."""
+    steps: tuple[Tensor, ...] = ()
+    """The initial slots, and those after each iteration, (B,S,C) each."""
 
     def float(self) -> SlotState:
-        coarse = None if self.coarse is None else self.coarse.float()
-        tensors = (self.guided, self.aggregated, self.refined, self.similarity)
-        return SlotState(coarse, *(t.float() for t in tensors))
+        return replace(self, **{name: value.float() for name, value in vars(self).items() if isinstance(value, Tensor)})
 
     @property
     def fine(self) -> Tensor:
@@ -96,17 +98,18 @@ class GuidedSlots(nn.Module):
         local = pool_clusters(pixels, labels, centers, config.pooling)
         aggregated = fat1(local, references)
 
-        slots = guided
+        slots, steps = guided, [guided]
         for _ in range(config.iterations):
             if config.knn_filter:
                 groups = nearest_features(slots, aggregated, config.neighbours)
             else:
                 groups = aggregated.unsqueeze(1).expand(-1, config.slots, -1, -1)
             slots = fat2(slots, groups)
+            steps.append(slots)
 
         similarity = cosine_map(squeezed, torch.cat((aggregated, slots), dim=1))
         enriched = self.enrich(torch.cat((x, similarity), dim=1))
-        return enriched, SlotState(coarse, guided, aggregated, slots, similarity)
+        return enriched, SlotState(coarse, guided, aggregated, slots, similarity, squeezed, tuple(steps))
 
     def _guide(self, x: Tensor, pixels: Tensor) -> tuple[Tensor, Tensor]:
         """Guided slots: x (B,C,h,w), pixels (B,h*w,C) -> mask logits (B,S,h,w) and slots (B,S,C)."""

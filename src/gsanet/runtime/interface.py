@@ -37,7 +37,7 @@ class Prediction(NamedTuple):
     probability: NDArray[np.float32]
     """(h,w)"""
     slots: dict[str, NDArray[np.float32]]
-    """Slot maps by name (``GSANetOutput.slot_maps``), each (h/16,w/16). Empty unless requested."""
+    """Slot maps by name (``GSANetOutput.slot_maps``, ``iteration_maps``), each (h/16,w/16). Empty unless requested."""
 
 
 class Runtime(ABC):

@@ -126,7 +126,7 @@ class TorchRuntime(Runtime):
             else:
                 output = self.model(rgb, flow, references.expand(len(frames)))
         probabilities = output.probability[:, 0].cpu().numpy()
-        maps = output.slot_maps() if slots else {}
+        maps = output.slot_maps() | output.iteration_maps() if slots else {}
         arrays = {name: value.float()[:, 0].cpu().numpy() for name, value in maps.items()}
         return [
             Prediction(probability, {name: value[i] for name, value in arrays.items()})

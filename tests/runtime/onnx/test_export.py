@@ -41,7 +41,7 @@ def torch_outputs(model, images, flows):
     with torch.no_grad():
         references = model.encode_references(rgb[None, first:], flow[None, first:])
         output = model(rgb[:1], flow[:1], references)
-    return references, {"probability": output.logits.sigmoid()} | output.slot_maps()
+    return references, {"probability": output.logits.sigmoid()} | output.slot_maps() | output.iteration_maps()
 
 
 @pytest.mark.parametrize(("size", "count"), [((64, 96), 0), ((64, 64), 1), ((128, 64), 3), ((160, 224), 3)])

@@ -58,8 +58,13 @@ def test_results_equal_those_of_torch(weights, model, frames, size):
     features = network.references(images[1:], flows[1:])
     with torch.inference_mode():
         references = model.encode_references(rgb[None, 1:], flow[None, 1:])
-        expected = model(rgb[:1], flow[:1], references).logits.sigmoid()[0, 0].numpy()
-    actual = network.step(images[0], flows[0], features)["probability"]
+        output = model(rgb[:1], flow[:1], references)
+    maps = network.step(images[0], flows[0], features)
+    actual, expected = maps.pop("probability"), output.logits.sigmoid()[0, 0].numpy()
+    expected_maps = output.slot_maps() | output.iteration_maps()
+    assert list(maps) == list(expected_maps)
+    for name, values in maps.items():
+        np.testing.assert_allclose(values, expected_maps[name][0, 0], atol=5e-3, err_msg=name)
     # Measured: 1e-7 and 2e-4. Near a tie, another pixel may become a neighbor.
     assert np.abs(actual - expected).mean() < 1e-5 and np.abs(actual - expected).max() < 5e-3
     assert expected.std() > 0.01
@@ -92,6 +97,7 @@ def test_int8_results_are_near_float32(weights):
         probabilities = [network.step(*inputs, features)["probability"] for inputs in zip(images, flow, strict=True)]
         actual.append(np.stack(probabilities))
     assert 0 < np.abs(actual[0] - actual[1]).mean() < 0.02
+    assert list(int8_session.step(images[0], flow[0])) == list(float32_session.step(images[0], flow[0]))
 
 
 def test_other_weights_have_no_int8_graph(model, tmp_path):
@@ -133,7 +139,7 @@ def test_packaged_model_without_torch(weights, model, frames, tmp_path):
     process = subprocess.run(command, capture_output=True, text=True, check=False)
     assert process.returncode == 0, process.stderr
     output = json.loads(process.stdout)
-    assert output["references"] == 3 and output["maps"][0] == "probability" and len(output["maps"]) == 7
+    assert output["references"] == 3 and output["maps"][0] == "probability" and len(output["maps"]) == 1 + 22
     x = model.normalize(torch.from_numpy(images).permute(0, 3, 1, 2))
     with torch.inference_mode():
         expected = model(x[:1], x[:1], model.encode_references(x[None, 1:], x[None, 1:])).logits.sigmoid()[0, 0]

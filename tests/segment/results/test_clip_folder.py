@@ -12,6 +12,7 @@ import numpy as np
 import pytest
 from pycocotools import mask as coco
 
+from fake_networks import SLOT_MAPS
 from gsanet.results import clip_folder
 from gsanet.results.clip_folder import segment_clip, segment_to_folder
 from gsanet.results.resume.clip_jobs import plan_clips, skip_finished
@@ -57,7 +58,7 @@ def test_all_outputs(segmenter, short_clip, all_outputs):
     assert sorted(path.name for path in all_outputs.iterdir()) == ["tiny"]
     frames = [f"{i:05d}.png" for i in range(4)]
     kinds = ["masks", "cutout", "matte", "panel", "flow", "probability", "ids", "frames", "yolo/images/train"]
-    slots = [f"slots/{kind}_{s}" for kind in ("coarse_fg", "fine_fg", "fine_not_bg") for s in ("rgb", "flow")]
+    slots = [f"slots/{name}" for name in SLOT_MAPS]
     expected = [f"{subfolder}/{frame}" for subfolder in kinds + slots for frame in frames]
     expected += [f"exr/{i:05d}.exr" for i in range(4)]
     expected += [f"yolo/labels/train/{i:05d}.txt" for i in range(4)]

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from PIL import Image
 
-from gsanet.results.render.panel import colormap
+from gsanet.results.render.panel import PANEL, colormap
 from gsanet.segment.segmenter import Segmenter
 from gsanet.utils.errors import GsanetError
 from gsanet.video.frame_range import FrameRange
@@ -26,7 +26,7 @@ def write_maps(segmenter: Segmenter, file: str, time: float, folder: Path) -> No
         raise GsanetError("cannot read this frame of the clip: choose another one")
     size = limited_size((clip.height, clip.width), _SIDE)
     images = {"flow": resize(result.flow, size)}
-    images |= {name: colormap(resize(slot, size)) for name, slot in result.slots.items()}
+    images |= {name: colormap(resize(slot, size)) for name, slot in result.slots.items() if name in dict(PANEL)}
     folder.mkdir()
     for name, image in images.items():
         Image.fromarray(image).save(folder / f"{name}.jpg", quality=88)

@@ -68,13 +68,14 @@ class ExportModule(nn.Module):
         if output.edges is not None:
             logits = logits + output.edges
         maps = {name: value[:, 0] for name, value in output.slot_maps().items()}
+        iterations = {name: value[:, 0] for name, value in output.iteration_maps().items()}
         probability = logits.sigmoid()
         if references_tokens is not None and references_maps is not None:
             own_features.tokens, own_features.maps = voters(stages[0][4], probability)
             probability = vote(probability, stages[0][4], references_tokens, references_maps)
         own_outputs = dict(zip(reference_names(model.config).values(), own_features.tensors, strict=True))
         features = {FEATURES: stages[0][4]} if model.config.frozen_encoders else {}
-        return {PROBABILITY: probability[:, 0], **maps, **own_outputs, **features}
+        return {PROBABILITY: probability[:, 0], **maps, **own_outputs, **iterations, **features}
 
     def example(self, size: tuple[int, int], references: int) -> tuple[Tensor, ...]:
         """Example inputs with smooth color patches. With noise, rounding would decide clusters and neighbors."""

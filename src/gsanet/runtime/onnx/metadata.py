@@ -45,10 +45,10 @@ REFINER_KEY = "gsanet_refiner"
 
 
 PROBABILITY = "probability"
-"""First output, (1,H,W); between it and :data:`OWN` are slot maps by name, (1,H/16,W/16) each."""
+"""First output, (1,H,W). All others but :data:`OWN` and :data:`VOTE_OWN` are slot maps, (1,H/16,W/16) each."""
 
 OWN = ("own_rgb", "own_flow")
-"""Last outputs: the frame's features as a reference of other frames, (1,1,C,C) each."""
+"""Outputs with the frame's features as a reference of other frames, (1,1,C,C) each."""
 
 VOTE_OWN = ("own_tokens", "own_maps")
 """Follow them in a model with the vote: what the frame adds to :data:`VOTE_INPUTS`."""
