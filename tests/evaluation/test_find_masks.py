@@ -125,6 +125,23 @@ def test_missing_sequence_is_an_error_and_extra_a_warning(gt, pred):
         pair_sequences(find_truth(gt, DAVIS), find_predictions(pred), DAVIS, ["horse"])
 
 
+def test_the_split_of_a_missing_sequence_is_named(tmp_path):
+    root = davis_root(tmp_path / "DAVIS")
+    (root / "ImageSets" / "2016" / "train.txt").write_text("goat")
+    with pytest.raises(GsanetError, match="goat is in the split train, not in val: add --split train"):
+        find_truth(root, DAVIS).choose(["duck", "goat"])
+    with pytest.raises(GsanetError, match="no ground truth for horse"):
+        find_truth(root, DAVIS).choose(["horse"])
+    assert find_truth(root, DAVIS, "train").choose(["goat"]) == ["goat"]
+
+
+def test_the_prepared_folder_of_a_missing_sequence_is_named(tmp_path):
+    for split, name in (("test", "duck"), ("train", "goat")):
+        write_masks(tmp_path / f"DAVIS_{split}" / name / "GT", truth_masks(name))
+    with pytest.raises(GsanetError, match=r"goat is in .*DAVIS_train, not in .*DAVIS_test: give that folder"):
+        find_truth(tmp_path / "DAVIS_test", DAVIS).choose(["goat"])
+
+
 def test_missing_prediction_is_an_error_only_for_evaluated_frames(gt, pred):
     (pred / "duck" / "masks" / "00008.png").unlink()
     _, warnings = pair_sequences(find_truth(gt, DAVIS), find_predictions(pred), DAVIS)

@@ -6,7 +6,8 @@ Ground truth: an official DAVIS root (``Annotations/480p``, ``ImageSets``), fold
 Predictions: ``<sequence>[/masks]``, other mask outputs of ``gsanet segment``, or flat files.
 """
 
-from collections.abc import Sequence
+import glob
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -40,6 +41,8 @@ class GroundTruth:
     sequences: dict[str, Frames]
     rgb: dict[str, Frames]
     warnings: tuple[str, ...] = ()
+    locate: Callable[[str], str | None] = lambda name: None
+    """Says which other split has a sequence, and how to choose it."""
 
     def choose(self, names: Sequence[str] | None) -> list[str]:
         """The sequences with these *names*, or all.
@@ -48,6 +51,8 @@ class GroundTruth:
             GsanetError: a name is unknown.
         """
         if unknown := [name for name in names or () if name not in self.sequences]:
+            if place := self.locate(unknown[0]):
+                raise GsanetError(f"{unknown[0]} is in {place}")
             raise GsanetError(
                 f"no ground truth for {shorten_list(unknown)}: there are {shorten_list(sorted(self.sequences), 8)}; "
                 "check --sequences"
@@ -69,7 +74,10 @@ def find_truth(root: Path, protocol: Protocol, split: str = "val", rgb: Path | N
         raise GsanetError(f"no such folder of ground truth: {root}")
     if len(nested := [*root.glob("*/ImageSets")]) == 1:  # unpacked into a folder of its own
         root = nested[0].parent
-    truth = _davis_root(root, protocol, split) if (root / "ImageSets").is_dir() else _folders(root)
+    if (root / "ImageSets").is_dir():
+        truth = _davis_root(root, protocol, split)
+    else:
+        truth = replace(_folders(root), locate=partial(_other_folder, root))
     if not truth.sequences:
         raise GsanetError(
             f"no ground-truth masks in {root}: expected a DAVIS root, <sequence>/GT, GT/sequence_00000.png or "
@@ -102,7 +110,7 @@ def _davis_root(root: Path, protocol: Protocol, split: str) -> GroundTruth:
             "this is a DAVIS-2017 root: its annotations of the 2016 sequences were redrawn, so the numbers "
             "differ slightly from those on DAVIS-2016"
         )
-    names = listed_sequences([line for line in read_text(list_file).splitlines() if not line.startswith("#")])
+    names = _listed_in(list_file)
     missing = [name for name in names if not _images(masks / name)]
     if missing:
         raise GsanetError(f"{list_file} lists {shorten_list(missing)}, but there are no such masks in {masks}")
@@ -112,7 +120,29 @@ def _davis_root(root: Path, protocol: Protocol, split: str) -> GroundTruth:
         {name: _images(masks / name) for name in names},
         {name: _images(images / name) for name in names if (images / name).is_dir()},
         tuple(warnings),
+        partial(_other_split, list_file),
     )
+
+
+def _listed_in(list_file: Path) -> list[str]:
+    return listed_sequences([line for line in read_text(list_file).splitlines() if not line.startswith("#")])
+
+
+def _other_split(list_file: Path, sequence: str) -> str | None:
+    """Searches a *sequence* in the other lists of an official DAVIS root."""
+    for file in sorted(list_file.parent.glob("[!.]*.txt")):
+        if sequence in _listed_in(file):
+            return f"the split {file.stem}, not in {list_file.stem}: add --split {file.stem}"
+    return None
+
+
+def _other_folder(root: Path, sequence: str) -> str | None:
+    """Searches a *sequence* in the other splits that ``gsanet prepare`` writes: ``DAVIS_train`` for ``DAVIS_test``."""
+    dataset, underscore, _ = root.name.rpartition("_")
+    for folder in sorted(root.parent.glob(f"{glob.escape(dataset)}_*/")) if underscore else ():
+        if sequence in _folders(folder).sequences:
+            return f"{folder}, not in {root}: give that folder"
+    return None
 
 
 def _folders(root: Path) -> GroundTruth:
