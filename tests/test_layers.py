@@ -54,6 +54,7 @@ INSIDE = {
         "segment.propagation",
         "segment.motion",
         "segment.options",
+        "segment.presets",
         "segment.result",
         "segment.settings",
     },

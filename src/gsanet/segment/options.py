@@ -47,6 +47,9 @@ class InputView(NamedTuple):
 AUTO, NO_BACKDROP = "auto", "none"
 """The values of the option ``backdrop`` that are no color."""
 
+LINK_SCALE = 5 / 7
+"""Default side of the coarse flow that links frames and finds cuts, relative to ``flow_size``: half its pixels."""
+
 Quality = Literal["fast", "balanced", "best", "plain"]
 
 

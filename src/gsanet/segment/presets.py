@@ -7,7 +7,7 @@ from typing import Any
 from gsanet.model.config import GSANetConfig
 from gsanet.model_files.models import DEFAULT_MODEL, packaged_models
 from gsanet.model_files.packaged import find_sam2
-from gsanet.segment.options import NO_BACKDROP, OptionChanges, Options, Quality
+from gsanet.segment.options import LINK_SCALE, NO_BACKDROP, OptionChanges, Options, Quality
 from gsanet.utils.errors import GsanetError
 
 
@@ -20,8 +20,8 @@ class QualityPreset:
     """Factor on the errors that need a key frame, and on the longest times between key frames."""
     samples: tuple[float, ...] = (2, 4, 8, 16, 32)
     """Seconds ahead at which single frames are sampled, if the choice of subjects is in doubt."""
-    link_scale: float = 5 / 7
-    """Side of the coarse flow between frames, relative to ``flow_size``. By default, it has half the pixels."""
+    link_scale: float = LINK_SCALE
+    """Side of the coarse flow between frames, relative to ``flow_size``."""
     propagation_scales: tuple[float, float] = (0.6, 0.6)
     """Side of the propagation network's input, relative to the tracker's: for a bulky object, and for thin limbs."""
     warps: tuple[int, int] = (10, 3)

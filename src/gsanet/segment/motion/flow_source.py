@@ -29,8 +29,7 @@ from gsanet.segment.motion.neighbors import (
     network_image,
     with_neighbors,
 )
-from gsanet.segment.options import FlowKey, InputView, Options
-from gsanet.segment.presets import DEFAULT_QUALITY, QUALITY
+from gsanet.segment.options import LINK_SCALE, FlowKey, InputView, Options
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import checkpoint
 from gsanet.utils.timing import timed
@@ -221,7 +220,7 @@ def compute_flow(
 def find_shots(clip: Clip, flow_size: int) -> Iterator[range]:
     """Yields the frame indices of each shot. It runs no network. *flow_size* is the option of this name."""
     starts, end = deque([0]), 0
-    shot, linker, side = 0, FlowLinker(lookahead=False), round(QUALITY[DEFAULT_QUALITY].link_scale * flow_size)
+    shot, linker, side = 0, FlowLinker(lookahead=False), round(LINK_SCALE * flow_size)
     for frame in compute_flow(clip, (), ZeroFlow(flow_size), linker, brighten=True, link_side=side):
         if frame.shot > shot:
             starts.append(frame.info.index)
