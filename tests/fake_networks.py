@@ -33,7 +33,7 @@ from waiting import wait_until
 WITH_FAKE_NETWORKS = [sys.executable, __file__]
 """Takes the place of ``python -m gsanet``."""
 
-_ITERATIONS = [f"iteration{number}_{slot}" for number in range(4) for slot in ("fg", "bg")]
+_ITERATIONS = [f"iteration{number}_{slot}" for number in range(3) for slot in ("fg", "bg")]  # as the tiny model
 SLOT_MAPS = [
     f"{kind}_{stream}" for stream in ("rgb", "flow") for kind in ("coarse_fg", "fine_fg", "fine_not_bg", *_ITERATIONS)
 ]

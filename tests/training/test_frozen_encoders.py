@@ -72,7 +72,7 @@ def test_each_stream_starts_from_its_own_backbone_and_a_cached_one_stays(trained
 
 def test_a_checkpoint_segments_a_clip_with_pytorch_only(trained, tiny_frames):
     (result, _) = Segmenter.from_pretrained(trained, quality="plain", size=96).stream(tiny_frames[:2], slots=True)
-    assert result.mask.shape == (64, 96) and len(result.slots) == 22
+    assert result.mask.shape == (64, 96) and len(result.slots) == 18
     with pytest.raises(GsanetError, match="frozen encoders cannot be exported"):
         Segmenter.from_pretrained(trained, runtime="onnx")
 
