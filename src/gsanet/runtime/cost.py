@@ -33,15 +33,11 @@ class ModelCost:
         return self.frame_flops + self.reference_flops / frames
 
 
-def model_cost(config: GSANetConfig, size: tuple[int, int] | None = None) -> ModelCost:
-    """Counts the operations on PyTorch's meta device. It only computes shapes, in a few seconds.
-
-    Args:
-        size: (H,W) of the input; that for a 16:9 frame if None.
-    """
+def model_cost(config: GSANetConfig) -> ModelCost:
+    """Counts the operations for a 16:9 frame on PyTorch's meta device. It only computes shapes, in a few seconds."""
     # The counter fails on parameters that require a gradient.
     model = GSANet(config).eval().requires_grad_(False).to("meta")
-    height, width = size or network_size(9, 16, config)
+    height, width = network_size(9, 16, config)
     frame = torch.empty(1, 3, height, width, device="meta")
     frames = frame.unsqueeze(1).expand(-1, config.references, -1, -1, -1)
     with torch.no_grad():

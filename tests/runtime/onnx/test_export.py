@@ -52,9 +52,9 @@ def test_outputs_equal_those_of_torch(exported_session, tiny_model, size, count)
     expected_features, expected = torch_outputs(tiny_model, images, flows)
     features = network.references(images[1:], flows[1:]) if count else None
     if features is not None:
-        assert features.rgb.shape == (1, count, 8, 8)
-        np.testing.assert_allclose(features.rgb, expected_features.rgb, rtol=1e-4, atol=TOLERANCE)
-        np.testing.assert_allclose(features.flow, expected_features.flow, rtol=1e-4, atol=TOLERANCE)
+        assert features[0].shape == (1, count, 8, 8)
+        np.testing.assert_allclose(features[0], expected_features.rgb, rtol=1e-4, atol=TOLERANCE)
+        np.testing.assert_allclose(features[1], expected_features.flow, rtol=1e-4, atol=TOLERANCE)
     actual = network.step(images[0], flows[0], features)
     assert list(actual) == list(expected)
     for name, value in expected.items():

@@ -12,7 +12,7 @@ from gsanet.model_files.packaged import SAM2_REPOSITORY
 from gsanet.results.clip_folder import segment_to_folder
 from gsanet.results.correct.folder import correct_results
 from gsanet.segment.networks import load as refinement
-from gsanet.segment.networks.hub_models import REVISIONS
+from gsanet.segment.networks.sam2 import REVISION
 from gsanet.segment.networks.tracker import FULL_FRAME, Click, FrameFeatures
 from gsanet.segment.presets import preset
 from gsanet.segment.prompts.clicks import correct_mask
@@ -115,7 +115,7 @@ def test_size_of_presets_is_that_of_the_packaged_network():
 
 
 def test_the_cached_model_loads_without_a_request_or_a_message(tmp_path, monkeypatch, capfd):
-    save_sam2(tmp_path / f"models--{SAM2_REPOSITORY.replace('/', '--')}" / "snapshots" / REVISIONS[SAM2_REPOSITORY])
+    save_sam2(tmp_path / f"models--{SAM2_REPOSITORY.replace('/', '--')}" / "snapshots" / REVISION)
     capfd.readouterr()
     requests = []
     monkeypatch.setattr("huggingface_hub.constants.HF_HUB_CACHE", str(tmp_path))

@@ -4,9 +4,8 @@ import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import cached_property, partial
-from operator import itemgetter
 from pathlib import Path
-from typing import Any, NoReturn, Self
+from typing import Any, NoReturn
 from weakref import WeakSet
 
 import cv2
@@ -46,25 +45,17 @@ from gsanet.utils.threads import parallel_map
 class OnnxReferences(tuple[NDArray[np.float32], ...]):
     """Features of R reference frames: (1,R,C,C) for each stream, and then the tokens and maps of a vote."""
 
-    def __new__(cls, rgb: NDArray[np.float32], flow: NDArray[np.float32], *voters: NDArray[np.float32]) -> Self:
-        return super().__new__(cls, (rgb, flow, *voters))
-
-    def __getnewargs__(self) -> tuple[Any, ...]:  # for pickle and copy
-        return tuple(self)
-
-    rgb, flow = property(itemgetter(0)), property(itemgetter(1))
-
     @staticmethod
     def join(parts: Sequence[OnnxReferences]) -> OnnxReferences:
         """Concatenates references in order."""
-        return OnnxReferences(*(np.concatenate(arrays, axis=1) for arrays in zip(*parts, strict=True)))
+        return OnnxReferences(np.concatenate(arrays, axis=1) for arrays in zip(*parts, strict=True))
 
     @staticmethod
     def empty(config: GSANetConfig, size: Sequence[int]) -> OnnxReferences:
         """No references, for frames of this *size* (h,w). The graph then takes the frame itself."""
         cells = size[0] * size[1] // TOKEN_STRIDE**2
         shapes = [(config.channels, config.channels)] * 2 + [(cells, config.token_channels), (cells, 1)] * config.vote
-        return OnnxReferences(*(np.zeros((1, 0, *shape), np.float32) for shape in shapes))
+        return OnnxReferences(np.zeros((1, 0, *shape), np.float32) for shape in shapes)
 
 
 class OnnxSession(Runtime):
@@ -223,7 +214,7 @@ class OnnxSession(Runtime):
             GsanetError: the network does not accept this image size.
         """
         frames = zip(rgb, flow, strict=True)
-        return OnnxReferences.join([OnnxReferences(*self._run(self._reference_outputs, *frame)) for frame in frames])
+        return OnnxReferences.join([OnnxReferences(self._run(self._reference_outputs, *frame)) for frame in frames])
 
     def step(
         self,
@@ -270,7 +261,7 @@ class OnnxSession(Runtime):
         if references is None and self._takes_no_references:
             references = OnnxReferences.empty(self.config, (height, width))
         elif references is None:  # the caller reads only the frame's own features
-            references = OnnxReferences(*np.zeros((2, 1, 1, self.config.channels, self.config.channels), np.float32))
+            references = OnnxReferences(np.zeros((2, 1, 1, self.config.channels, self.config.channels), np.float32))
         inputs = dict(zip(INPUTS + VOTE_INPUTS, (rgb[None], flow[None], *references), strict=False))
         if self._graph.inputs[-1].name == FEATURES:
             inputs[FEATURES] = self._features(rgb, features)

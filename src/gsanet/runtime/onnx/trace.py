@@ -88,9 +88,9 @@ def _compare(model: GSANet, traced: ExportModule, graph: bytes) -> None:
     network = OnnxSession(graph, arrays_of(model))
     with torch.inference_mode():
         expected = {name: tensor.numpy() for name, tensor in traced(rgb, flow, *features).items()}
-    outputs = network.step(rgb[0].numpy(), flow[0].numpy(), OnnxReferences(*(tensor.numpy() for tensor in features)))
+    outputs = network.step(rgb[0].numpy(), flow[0].numpy(), OnnxReferences(tensor.numpy() for tensor in features))
     own = network.references(rgb.numpy(), flow.numpy())
-    results = {PROBABILITY: outputs[PROBABILITY][None], **dict(zip(OWN, (own.rgb, own.flow), strict=True))}
+    results = {PROBABILITY: outputs[PROBABILITY][None], **dict(zip(OWN, own[:2], strict=True))}
     for name, value in results.items():
         scale = 1.0 if name == PROBABILITY else max(float(np.abs(expected[name]).mean()), 1e-12)
         difference = float(np.abs(value - expected[name]).mean()) / scale

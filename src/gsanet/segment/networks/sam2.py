@@ -5,15 +5,16 @@ It only continues masks of earlier frames. The packaged network finds the first 
 
 import logging
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
 import numpy as np
 import torch
 from transformers import AutoConfig, Sam2VideoConfig, Sam2VideoInferenceSession, Sam2VideoModel
 
+from gsanet.model_files.packaged import SAM2_REPOSITORY
 from gsanet.segment.motion.inputs import CropBox
 from gsanet.segment.networks.detector import Detection
-from gsanet.segment.networks.hub_models import OFFLINE_ADVICE, load_pretrained
 from gsanet.segment.networks.image_network import normalized_input
 from gsanet.segment.networks.quiet_loading import quiet_loading
 from gsanet.segment.networks.tracker import (
@@ -33,6 +34,9 @@ from gsanet.video.resize import limit_size, resize
 
 log = logging.getLogger("gsanet")
 
+REVISION = "de431c4043854a71d8101e17995dfe596bf101a5"
+"""Commit of the default model on the hub. With a fixed commit, the cache needs no request."""
+
 _SIDE = 1024
 """Default side of the input, as in training. With 512, J is 2 points lower."""
 
@@ -41,6 +45,15 @@ _MULTIPLE = 32
 
 _MEMORY = ("maskmem_features", "maskmem_pos_enc", "object_pointer")
 """What SAM 2 reads of an earlier frame."""
+
+
+def _load(kind: Any, name: str, **options: Any) -> Any:
+    """``kind.from_pretrained(name, **options)``. The default model is downloaded only if the cache lacks it."""
+    if name == SAM2_REPOSITORY:
+        options["revision"] = REVISION
+        with suppress(OSError):
+            return kind.from_pretrained(name, local_files_only=True, **options)
+    return kind.from_pretrained(name, **options)
 
 
 class Sam2Tracker(Tracker):
@@ -64,17 +77,17 @@ class Sam2Tracker(Tracker):
         # It warns about a setting in the published models.
         logging.getLogger("transformers.models.sam2_video.configuration_sam2_video").setLevel(logging.ERROR)
         try:
-            config = load_pretrained(AutoConfig, name)
+            config = _load(AutoConfig, name)
             if not isinstance(config, Sam2VideoConfig):
                 raise ValueError(f"it has a model of type {config.model_type}")
             config.image_size = config.prompt_encoder_config.image_size = self._side
             config.vision_config.backbone_feature_sizes = [[self._side // stride] * 2 for stride in (4, 8, 16)]
             config.memory_attention_rope_feat_sizes = [self._side // 16] * 2
-            self._model = load_pretrained(Sam2VideoModel, name, config=config).to(device).eval()
+            self._model = _load(Sam2VideoModel, name, config=config).to(device).eval()
         except (OSError, ValueError, RuntimeError) as error:
             raise GsanetError(
                 f"cannot load SAM 2 from {name} ({error_reason(error)}): check the name and the connection, or name a "
-                f"folder with the model. {OFFLINE_ADVICE}"
+                "folder with the model. HF_HUB_OFFLINE=1 uses only the cache"
             ) from None
 
     @property

@@ -17,7 +17,8 @@ from gsanet.segment.object_choice import ALL, PointOrBox, parse_points
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.clicks import apply_clicks, warn_of_missed_clicks
 from gsanet.segment.prompts.follow import follow_objects
-from gsanet.segment.prompts.mask_sources import frame_index, read_masks
+from gsanet.segment.prompts.mask_frames import frame_index
+from gsanet.segment.prompts.mask_sources import read_masks
 from gsanet.segment.prompts.other_objects import complete_masks
 from gsanet.segment.prompts.user_prompts import Masks, object_ids, with_removed
 from gsanet.segment.result import FrameResult

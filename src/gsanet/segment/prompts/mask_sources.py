@@ -16,7 +16,7 @@ from PIL import Image
 
 from gsanet.data.mask_file import list_masks, raw_mask, read_raw, read_stack
 from gsanet.data.mask_rules import covers_background, find_objects, number_objects, to_object_ids
-from gsanet.segment.prompts.mask_frames import MaskFiles, frame_index, frames_of_masks, mask_name, split_time
+from gsanet.segment.prompts.mask_frames import MaskFiles, frames_of_masks, mask_name, split_time
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import iou_at_least
@@ -25,8 +25,6 @@ from gsanet.video.inputs.file_kinds import VIDEOS
 from gsanet.video.inputs.fingerprint import hash_files
 from gsanet.video.inputs.image_sequence import shorten_list
 from gsanet.video.open_clip import may_be_image
-
-__all__ = ["check_masks", "frame_index", "hash_masks", "mask_files", "read_masks"]
 
 _LIST_OF_SAM = "metadata.csv"
 """File that SAM writes beside the masks of one image."""
