@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from gsanet import open_clip
 from gsanet.results.render.background import open_background
 from gsanet.results.render.edits import Edits
-from gsanet.results.render.framing import choose_crop, following_crops
+from gsanet.results.render.framing import box_at, choose_crop, following_crops
 from gsanet.results.render.renderer import Renderer
 from gsanet.segment.result import result_from_masks
 from gsanet.video.writers.output_file import OutputFile
@@ -42,11 +42,24 @@ def holds(crop, box):
 
 
 @given(subjects(), st.floats(0.1, 10), st.floats(1, 60), st.integers(0, 30), st.booleans())
-def test_each_following_crop_holds_the_subject(subject, ratio, fps, reach, stands):
+def test_each_following_crop_holds_a_subject_that_no_opposite_sides_cut_off(subject, ratio, fps, reach, stands):
     size, frames = subject
+    size = size[0] + 3, size[1] + 3
     crops = following_crops(frames, size, ratio, fps, reach, stands)
     assert len({crop[2:] for crop in crops}) == 1
     assert all(holds(crop, box) for crop, boxes in zip(crops, frames, strict=True) for box in boxes)
+
+
+@given(subjects(), st.sampled_from(["1:1", "9:16", "3:1"]), st.none() | st.floats(0, 0.4), st.booleans())
+def test_no_crop_shows_a_straight_cut(subject, aspect, margin, is_steady):
+    (height, width), (boxes, *_) = subject
+    clip = open_clip(np.full((1, height, width, 3), 150, np.uint8))
+    x, y, columns, rows = box_at(
+        choose_crop([boxes], [0], clip, Edits(aspect=aspect, margin=margin, crop=is_steady)), 0
+    )
+    for left, top, box_width, box_height in boxes:
+        assert (left > 0 or x >= 0) and (left + box_width < width or x + columns <= width)
+        assert (top > 0 or y >= 0) and (top + box_height < height or y + rows <= height)
 
 
 def test_each_shot_is_framed_as_if_it_were_alone():

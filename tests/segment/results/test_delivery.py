@@ -13,7 +13,7 @@ from video_pixels import rgba
 from gsanet import GsanetError, open_clip, remove, render, segment_to_file, segment_to_folder
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.effects import draw_shadow
-from gsanet.results.render.framing import centered_crops, choose_crop, cut
+from gsanet.results.render.framing import box_at, centered_crops, choose_crop, cut
 from gsanet.results.render.renderer import Renderer
 from gsanet.segment.result import result_from_masks
 from gsanet.video.color.layer import Layer
@@ -92,7 +92,7 @@ def test_a_margin_follows_a_drift_smoothly_and_each_shot_on_its_own():
 
 
 @pytest.mark.parametrize(
-    ("box", "expected", "shows_cut"),
+    ("box", "expected", "loses_part"),
     [
         ((100, 40, 40, 80), (60, 20, 140, 180), False),
         ((5, 5, 40, 80), (60, 20, 140, 180), False),
@@ -100,20 +100,39 @@ def test_a_margin_follows_a_drift_smoothly_and_each_shot_on_its_own():
         ((280, 0, 40, 80), (111, 0, 200, 178), False),
         ((100, 0, 90, 180), (50, 0, 150, 200), False),
         ((0, 90, 320, 90), (0, 144, 200, 200), False),
-        ((40, 0, 240, 180), (20, 80, 180, 200), True),
+        ((40, 0, 240, 180), (0, 0, 200, 200), True),
     ],
 )
-def test_a_side_that_the_frame_cuts_off_lies_on_the_border_of_the_result(box, expected, shows_cut):
+def test_a_side_that_the_frame_cuts_off_lies_on_the_border_of_the_result(box, expected, loses_part):
     frame, clip = rendered(box, **SHOP)
     assert bounds(frame.cutout[..., 3] > 127) == pytest.approx(expected, abs=2)
-    assert any("cuts off the subject" in note for note in clip.notes) == shows_cut
+    assert ["with a part of it" in note for note in clip.notes] == [True] * loses_part
 
 
-def test_only_a_shot_that_is_cut_off_in_most_frames_stands_on_the_border():
+def test_a_shot_that_is_cut_off_in_most_frames_stands_on_the_border():
     whole, standing = [(100, 50, 80, 200)], [(100, 160, 80, 200)]
-    frames, shots = [whole, whole, standing, standing, standing, [], whole], [0, 0, 0, 1, 1, 1, 1]
+    frames, shots = [whole, whole, whole, standing, standing, [], whole], [0, 0, 0, 1, 1, 1, 1]
     crops = centered_crops(frames, shots, (360, 640), Edits(margin=0.1), 1, 24)
     assert [y + height == 360 for _, y, _, height in crops] == [shot == 1 for shot in shots]
+
+
+def test_the_crop_waits_at_the_border_while_the_subject_walks_out():
+    frames = [[(min(x, 639), 100, min(80, max(1, 640 - x)), 150)] for x in range(300, 640, 4)]
+    lefts, _, widths, _ = np.array(centered_crops(frames, [0] * len(frames), (360, 640), Edits(margin=0.1), 1, 24)).T
+    assert (lefts + widths)[[x + width == 640 for ((x, _, width, _),) in frames]].max() == 640
+    assert -0.5 < np.diff(lefts).min() < np.diff(lefts).max() < 4.1 and np.abs(np.diff(lefts, 2)).max() < 1
+    assert lefts[20] + widths[20] / 2 == pytest.approx(420, abs=1)
+
+
+@pytest.mark.parametrize("edits", [{}, {"crop": True}, {"margin": 0.04}, {"margin": 0.04, "crop": True}])
+@pytest.mark.parametrize(
+    ("box", "top"),
+    [((0, 0, 360, 640), 140), ((0, 100, 360, 540), 86), ((0, 0, 360, 500), 154), ((0, 60, 360, 500), 46)],
+)
+def test_a_subject_between_two_cuts_fills_the_result_and_keeps_its_whole_side(box, top, edits):
+    clip = open_clip(np.full((2, 640, 360, 3), 150, np.uint8))
+    crops = choose_crop([[box]] * 2, [0, 0], clip, Edits(resolution="1080x1080", **edits))
+    assert box_at(crops, 1) == pytest.approx((0, top, 360, 360), abs=0.5)
 
 
 @pytest.mark.parametrize("edits", [{}, {"crop": True}, {"margin": 0.2}, {"scale": 0.5, "move": (0.1, 0)}])

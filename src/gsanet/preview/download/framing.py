@@ -36,7 +36,7 @@ def crops_around(
             return centered_crops(boxes, numbers, size, export, allowed, fps)
         return crops
     if export.crop:
-        box = steady_crop(boxes, size, export, pixel_aspect)
+        box = steady_crop(boxes, size, export, pixel_aspect, fps)
         if export.social:
             box = widen(box, _ratio(export, box[2] / box[3], pixel_aspect), size)
         return [box] * len(frames)

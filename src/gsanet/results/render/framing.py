@@ -9,6 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.results.render.borders import cut_sides, note_losses, on_borders
 from gsanet.results.render.edits import NO_EDITS, Box, Edits
 from gsanet.segment.backdrop.bars import area_between_bars, scaled_place
 from gsanet.utils.errors import GsanetError
@@ -30,9 +31,6 @@ _MARGIN = 0.04
 
 _STEADY_MARGIN = 0.02
 """Space around the masks in a steady crop, relative to the long side of the frame. Hair may reach this far."""
-
-_AT_BORDER = 0.003
-"""Largest gap between the border and a mask that it cuts off, relative to the long side of the frame."""
 
 _SMOOTHING, _ROUNDS = 0.1, 25
 """The path of the crop is smoothed in rounds, each with this standard deviation in seconds. It moves like a calm
@@ -111,10 +109,16 @@ def steady_box(boxes: Iterable[Box], size: tuple[int, int], edits: Edits) -> Box
     return left, top, right - left, bottom - top
 
 
-def steady_crop(frames: Sequence[Sequence[Box]], size: tuple[int, int], edits: Edits, pixel_aspect: float = 1) -> Box:
+def steady_crop(
+    frames: Sequence[Sequence[Box]], size: tuple[int, int], edits: Edits, pixel_aspect: float, fps: float
+) -> Box:
     """The box around the objects of all *frames*, with the aspect ratio of the *edits* if they have one."""
     box = steady_box((box for boxes in frames for box in boxes), size, edits)
-    return box if edits.ratio is None else widen(box, edits.ratio / pixel_aspect, size)
+    if edits.ratio is None:
+        return box
+    bounds = np.array([_bounds(frame) for frame in frames])
+    crops = np.tile(np.array(widen(box, edits.ratio / pixel_aspect, size), float), (len(frames), 1))
+    return _whole_pixels(on_borders(crops, bounds, _steady_path(bounds, size), size, fps, _MARGIN, steady=True))[0]
 
 
 def centered_crops(
@@ -127,8 +131,8 @@ def centered_crops(
 ) -> list[Box]:
     """The crop of each frame: the smallest that has the objects in its middle, and the margin of the *edits* around.
 
-    All crops have one size, so the objects keep theirs. They reach beyond the frame, except on a side where it cuts off
-    the objects in most frames of a shot. That side of the frame is the border of the crop.
+    All crops have one size, so the objects keep theirs. A side that cuts them off in most frames of a shot has no
+    margin. :func:`on_borders` then limits the crops.
 
     Args:
         frames: the boxes of the objects in each frame.
@@ -140,11 +144,11 @@ def centered_crops(
         bounds[:] = (0, 0, *size[::-1])
     shots = [slice(0, len(frames))] if edits.crop else _shot_slices(shot_numbers)
     if edits.crop:
-        path = np.tile(np.nanmin(bounds[:, :2], 0) + np.nanmax(bounds[:, 2:], 0), (len(frames), 1)) / 2
+        path = _steady_path(bounds, size)
     else:
         path = np.concatenate([_calm_path(bounds[shot], size, fps) for shot in shots])
     sides, low, high = np.array(size[::-1]), bounds[:, :2], bounds[:, 2:]
-    cut_low, cut_high = np.hsplit(np.concatenate([_cut_sides(bounds[shot], size) for shot in shots]), 2)
+    cut_low, cut_high = np.hsplit(np.concatenate([_mostly_cut(bounds[shot], size) for shot in shots]), 2)
     reach = edits.reach + (edits.line_width(size) if edits.outline and not edits.outline_width else 0)
     margin = edits.centering_margin or 0
     needed = np.select(
@@ -159,15 +163,22 @@ def centered_crops(
         short = 2 * ceil(max(height, width / ratio) * min(1, ratio) / 2)
         columns, rows = round(short * max(1, ratio)), round(short / min(1, ratio))
     space = sides - (columns, rows)
-    between = space * (0.5, 1)  # a larger crop cannot end at both sides. The objects then stand at its bottom.
-    corners = np.select([cut_low & cut_high, cut_low, cut_high], [between, 0, space], path - (columns / 2, rows / 2))
-    return [(x, y, columns, rows) for x, y in corners.round(2).tolist()]
+    corners = np.select([cut_low, cut_high], [0, space], path - (columns / 2, rows / 2))
+    crops = np.hstack([corners, np.tile((columns, rows), (len(frames), 1))])
+    for shot in shots:
+        crops[shot] = on_borders(crops[shot], bounds[shot], path[shot], size, fps, margin, steady=edits.crop)
+    return [(x, y, round(width), round(height)) for x, y, width, height in crops.round(2).tolist()]
 
 
-def _cut_sides(bounds: NDArray[np.float64], size: tuple[int, int]) -> NDArray[np.bool_]:
+def _mostly_cut(bounds: NDArray[np.float64], size: tuple[int, int]) -> NDArray[np.bool_]:
     """For each frame of a shot with these *bounds* (T,4): the sides (T,4) that cut off its objects in most frames."""
-    touches = np.abs(bounds - (0, 0, *size[::-1])) <= _AT_BORDER * max(size)
-    return np.tile(2 * touches.sum(0) > np.isfinite(bounds[:, 0]).sum(), (len(bounds), 1))
+    return np.tile(2 * cut_sides(bounds, size).sum(0) > np.isfinite(bounds[:, 0]).sum(), (len(bounds), 1))
+
+
+def _steady_path(bounds: NDArray[np.float64], size: tuple[int, int]) -> NDArray[np.float64]:
+    """The center of all *bounds* (T,4), for each frame (T,2)."""
+    bounds = _without_gaps(bounds, size)
+    return np.tile(bounds[:, :2].min(0) + bounds[:, 2:].max(0), (len(bounds), 1)) / 2
 
 
 def _calm_path(bounds: NDArray[np.float64], size: tuple[int, int], fps: float) -> NDArray[np.float64]:
@@ -184,6 +195,8 @@ def following_crops(
 ) -> list[Box]:
     """The crop of each frame: the largest that fits into the frame, or the smallest that holds the objects.
 
+    :func:`on_borders` then limits the crops.
+
     Args:
         frames: the boxes of the objects in each frame.
         size: (H,W) of the frames.
@@ -192,7 +205,8 @@ def following_crops(
         stands: whether the background is a scene. In the middle, the objects would float in its sky.
     """
     height, width = size
-    boxes = _without_gaps(np.array([_bounds(frame) for frame in frames]), size)
+    bounds = np.array([_bounds(frame) for frame in frames])
+    boxes = _without_gaps(bounds, size)
     margin = _MARGIN * (boxes[:, 2:] - boxes[:, :2]) + reach
     low, high = np.floor(boxes[:, :2] - margin).clip(0), np.ceil(boxes[:, 2:] + margin).clip(0, (width, height))
     needed_width, needed_height = (high - low).max(0)
@@ -209,7 +223,12 @@ def following_crops(
     padding = np.where((False, float(np.median(boxes[:, 3])) > 0.98 * height), space, space // 2).clip(None, 0)
     if stands and space[1] < 0:
         padding[1] = min(padding[1], max(high[:, 1].max(), boxes[:, 3].max() + (1 - _FLOOR) * crop[1]) - crop[1])
-    return [(x, y, *crop.tolist()) for x, y in (path.round().astype(int) + padding).tolist()]
+    crops = np.hstack([path.round() + padding, np.tile(crop, (len(path), 1))])
+    return _whole_pixels(on_borders(crops, bounds, _calm_path(bounds, size, fps), size, fps, _MARGIN, steady=False))
+
+
+def _whole_pixels(crops: NDArray[np.float64]) -> list[Box]:
+    return [(x, y, width, height) for x, y, width, height in crops.round().astype(int).tolist()]
 
 
 def crops_by_shot(
@@ -236,20 +255,19 @@ def moved(boxes: Iterable[Box], right: int, down: int) -> list[Box]:
 
 def choose_crop(frames: Sequence[Sequence[Box]], shot_numbers: Iterable[int], clip: Clip, edits: Edits) -> Crop | None:
     """The crop that the *edits* ask for, if any. *frames* has the boxes of the objects in each frame of the *clip*."""
-    size, pixel_aspect = (clip.height, clip.width), float(clip.pixel_aspect)
+    size, pixel_aspect, fps = (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps)
+    ratio = edits.ratio and edits.ratio / pixel_aspect
     if edits.centering_margin is not None:
-        ratio = edits.ratio and edits.ratio / pixel_aspect
-        crops = centered_crops(frames, shot_numbers, size, edits, ratio, float(clip.fps))
-        if count := sum(_shows_cut(boxes, crop, size) for boxes, crop in zip(frames, crops, strict=True)):
-            where = f" in {count} of {len(frames)} frames" if len(frames) > 1 else ""
-            clip.add_note(f"the border of the frame cuts off the subject{where}, and the margin shows this edge")
-        return crops[0] if edits.crop else crops
-    if edits.crop:
-        return steady_crop(frames, size, edits, pixel_aspect)
-    if edits.ratio is None:
-        return None
-    shots = find_shots(shot_numbers, size, lambda indices: (frame.pixels for frame in clip.frames_at(indices)))
-    return crops_by_shot(frames, shots, edits.ratio / pixel_aspect, float(clip.fps), edits.reach)
+        crops = centered_crops(frames, shot_numbers, size, edits, ratio, fps)
+    elif ratio is None:
+        return steady_crop(frames, size, edits, pixel_aspect, fps) if edits.crop else None
+    elif edits.crop:
+        crops = [steady_crop(frames, size, edits, pixel_aspect, fps)] * len(frames)
+    else:
+        shots = find_shots(shot_numbers, size, lambda indices: (frame.pixels for frame in clip.frames_at(indices)))
+        crops = crops_by_shot(frames, shots, ratio, fps, edits.reach)
+    note_losses(np.array([_bounds(frame) for frame in frames]), np.array(crops), clip)
+    return crops[0] if edits.crop else crops
 
 
 def placed(crop: Box, edits: Edits) -> Box:
@@ -313,13 +331,6 @@ def _span(start: float, length: float, step: float, side: int) -> slice:
     """The pixels on one *side* of an image that a crop reads with this *step* between its pixels; at least one."""
     first = min(max(0, floor(start - step)), side - 1)
     return slice(first, max(first + 1, ceil(start + length + step)))
-
-
-def _shows_cut(boxes: Sequence[Box], crop: Box, size: tuple[int, int]) -> bool:
-    """Whether a *crop* reaches beyond a side of the frame that cuts off the objects in the *boxes*."""
-    (x, y, width, height), frame = crop, np.array([0, 0, *size[::-1]])
-    beyond = ((x, y, x + width, y + height) - frame) * (-1, -1, 1, 1) > 1
-    return bool((beyond & (_bounds(boxes) == frame)).any())
 
 
 def _without_gaps(bounds: NDArray[np.float64], size: tuple[int, int]) -> NDArray[np.float64]:
