@@ -13,7 +13,7 @@ MANUAL = {
     "docs/backdrops.md": 600,
     "docs/data.md": 900,
     "docs/editors.md": 650,
-    "docs/edits.md": 750,
+    "docs/edits.md": 800,
     "docs/engine.md": 2250,
     "docs/evaluation.md": 650,
     "docs/export.md": 700,

@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 
 from benchmarks.speed.processes import GSANET, ROOT, measure
+from gsanet import sample_clip
 from gsanet.results.render.edits import Edits
 from gsanet.results.store.folder_writer import KINDS, VIDEOS
 from gsanet.results.store.stored_masks import FROM_NETWORK, find_masks, read_stored_mask
@@ -18,6 +19,8 @@ from gsanet.video.images.io import write_image, write_mask
 from gsanet.video.writers.output_file import CLIP_FORMATS
 
 EXAMPLES: dict[str, dict[str, Any]] = {
+    "fill_holes": {"fill_holes": "1%"},
+    "harden": {"harden": True},
     "grow": {"grow": 4},
     "feather": {"feather": 4},
     "invert": {"invert": True},
@@ -26,6 +29,7 @@ EXAMPLES: dict[str, dict[str, Any]] = {
     "resolution": {"resolution": "1080x1080"},
     "margin": {"margin": "10%"},
     "shadow": {"shadow": True},
+    "match_light": {"match_light": True, "background": "white"},
     "outline": {"outline": "white"},
     "outline_width": {"outline": "white", "outline_width": 20},
     "blur": {"blur": 40},
@@ -41,6 +45,7 @@ BARS = {
     "render -o a.webm": 0.5,
     "render -o a.mov": 0.5,
     "render -o a.mp4 --aspect 9:16 --background blur": 0.7,
+    "render -o a.mp4 --background scene.mp4 --fill-holes 1% --harden --match-light": 0.6,
     "render -o a.gif": 1.0,
     "render --save exr": 1.0,
 }
@@ -94,6 +99,8 @@ def all_rows() -> Iterator[Row]:
     for background in ("white", "blur", "grayscale"):
         yield Row("render", ".mp4", {"background": background})
     yield Row("render", ".mp4", {"aspect": "9:16", "background": "blur"})
+    finishing = {"fill_holes": "1%", "harden": True, "match_light": True}
+    yield Row("render", ".mp4", {"background": Path("scene.mp4"), **finishing})
     yield from (Row("render", ".webm", EXAMPLES[edit.name]) for edit in fields(Edits))
 
 
@@ -121,6 +128,7 @@ class Inputs:
         title = np.zeros((*mask.shape, 4), np.uint8)
         title[len(title) // 3 : len(title) // 2] = 255, 200, 0, 255
         write_image(folder / "title.png", title)
+        shutil.copy(sample_clip(), folder / "scene.mp4")
         x, y = cv2.minMaxLoc(cv2.distanceTransform(np.pad(mask, 1).view(np.uint8), cv2.DIST_L2, cv2.DIST_MASK_3))[3]
         return cls(clip, folder, f"{x - 1},{y - 1}")
 

@@ -259,6 +259,7 @@ def _to_arguments(**options: Any) -> dict[str, Any]:
 
 
 _EDIT_VALUES = {
+    "fill_holes": ("SIZE", "0"),
     "grow": ("PIXELS", "0"),
     "feather": ("PIXELS", "0"),
     "aspect": ("W:H", "that of the clip or the crop"),
@@ -279,7 +280,7 @@ def _edit_option(name: str, field: Any) -> inspect.Parameter:
     text = re.sub(r"`(\w+)`", lambda other: _flag(other[1]), _help(name, field))
     metavar, default = _EDIT_VALUES.get(name, (None, False))
     option = typer.Option(_flag(name), help=text, metavar=metavar, show_default=default, rich_help_panel=CUTOUT)
-    return _parameter(name, str if name == "margin" else _base_type(field), option)
+    return _parameter(name, str if name in ("fill_holes", "margin") else _base_type(field), option)
 
 
 def _to_edits(**options: Any) -> Edits:

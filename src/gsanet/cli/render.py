@@ -20,6 +20,7 @@ from gsanet.utils.paths import is_url
     "gsanet render out/holiday -o sticker.webp --crop --outline white",
     "gsanet render out/holiday -o upright.mp4 --aspect 9:16 --blur 20",
     "gsanet render out/holiday -o shop.jpg --at 0.2 --background white --resolution 1080x1080 --margin 10%",
+    "gsanet render out/holiday -o beach.mp4 --background beach.jpg --fill-holes 1% --harden --match-light",
     "gsanet render out/holiday --save alpha --feather 3 --overwrite",
 )
 @opt.edit_options
@@ -58,7 +59,7 @@ def render(
         background: New background: a color, an image, a video, original, blur, grayscale, or transparent.
         save: What to write, separated by commas.
         overwrite: Replace existing files and cut-outs.
-        clip: The clip, if it has moved. For a single file, also the same footage in another size.
+        clip: The clip, if it has moved. With --out, also the same footage in another size.
     """
     from gsanet.results import render_again
     from gsanet.results.clip_file import is_output_file

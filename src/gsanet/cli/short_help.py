@@ -9,8 +9,8 @@ _SEGMENT = """
   --background WHAT   A color, image, video, grayscale or blur (--blur 1..100).
   --behind FILE       A transparent image or video behind the subject: a title.
   --grow PIXELS       Move the edge out, or in if negative; --feather softens.
-  --outline COLOR     Draw a line around the subject; see --outline-width.
-  --shadow            Put a soft shadow under the subject.
+  --fill-holes SIZE   Close holes, such as 1%; see --harden and --match-light.
+  --outline COLOR     A line around the subject; see --outline-width, --shadow.
   --crop              Crop to one steady box. --margin 10% centers the subject.
   --aspect W:H        Shape of the result, or its size: --resolution 1080x1080.
   --scale X           Size of the subject; --move 0.25,0 moves it to the right.

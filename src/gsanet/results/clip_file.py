@@ -13,8 +13,8 @@ import numpy as np
 from PIL import Image
 
 from gsanet.model_files.models import DEFAULT_MODEL
+from gsanet.results.render.analysis import Analyzer
 from gsanet.results.render.edits import Changes, Edits, split_changes
-from gsanet.results.render.framing import choose_crop
 from gsanet.results.render.renderer import Renderer
 from gsanet.results.render.two_passes import Results
 from gsanet.results.resume.file_journal import finished_files, locked_journal
@@ -172,8 +172,8 @@ def remove[Data](
         GsanetError: *data* cannot be read, or the new file exists.
     """
     edits, options = split_changes(changes)
-    if unused := edits.given().keys() & {"blur", "behind"}:
-        raise GsanetError(f"{min(unused)} changes only a composite, and remove gives a cut-out: use segment_to_file")
+    if unused := edits.of_composite:
+        raise GsanetError(f"{unused} changes only a composite, and remove gives a cut-out: use segment_to_file")
     if segmenter and (model or quality):
         raise GsanetError("a segmenter has its model and its quality: give it, or give these")
     segmenter = (segmenter or _default_segmenter(os.fspath(model or DEFAULT_MODEL), quality)).with_options(**options)
@@ -232,8 +232,11 @@ def _remove_from_frames(
     frames: list[FrameResult] = []
     results = _watched(partial(segmenter.stream, clip), watch)(True)
     write_results(results, clip, frames.append, progress, segmenter=segmenter)
-    boxes = [[item.box for item, _ in frame.selected_objects()] for frame in frames]
-    renderer = Renderer(clip, edits, crop=choose_crop(boxes, [frame.shot for frame in frames], clip, edits))
+    analyzer = Analyzer(clip, edits)
+    for frame in frames:
+        analyzer.add(frame)
+    crop, holes, _ = analyzer.analysis()
+    renderer = Renderer(clip, edits, crop=crop, holes=holes)
     cutouts = np.stack([renderer(frame).cutout for frame in frames])
     _report_warnings(clip, on_warning)
     return cutouts

@@ -16,7 +16,7 @@ import cv2
 
 from gsanet.results.render.background import DEFAULT_BACKGROUND, check_background
 from gsanet.results.render.edits import Changes, split_changes
-from gsanet.results.render.two_passes import Progress, find_crop
+from gsanet.results.render.two_passes import Progress, analyzed
 from gsanet.results.resume.clip_jobs import ClipJob, Existing, open_journal, plan_clips, skip_finished
 from gsanet.results.resume.settings import as_json, result_settings
 from gsanet.results.store.clip_summary import matting_file
@@ -26,7 +26,14 @@ from gsanet.results.store.folder_transaction import folder_transaction
 from gsanet.results.store.folder_writer import DEFAULT, NEED_SLOTS, NO_IMAGE, NOT_RESUMABLE, ClipWriter, parse_outputs
 from gsanet.results.store.output_paths import is_output_of
 from gsanet.results.store.stored_results import StoredResults
-from gsanet.results.store.summary import MaskStatistics, ResultSettings, Summary, read_summary, write_summary
+from gsanet.results.store.summary import (
+    MaskStatistics,
+    ResultSettings,
+    Summary,
+    clip_fields,
+    read_summary,
+    write_summary,
+)
 from gsanet.results.store.write_loop import write_results
 from gsanet.runtime.load import runtime_version
 from gsanet.segment.engine.plan import make_plan
@@ -127,7 +134,7 @@ def segment_clip(
             closing(journal),
             folder_transaction(job.folder, state, is_outdated, on_commit=journal.remove) as folder,
             closing(results),
-            find_crop(results, clip, job.edits, progress) as (results, box, progress),
+            analyzed(results, clip, job.edits, background, progress) as (results, analysis, progress),
         ):
             with ClipWriter(
                 folder,
@@ -137,7 +144,7 @@ def segment_clip(
                 truth=truth,
                 fps=job.source.fps,
                 edits=job.edits,
-                box=box,
+                analysis=analysis,
                 keyframe_panels=keyframe_panels,
             ) as writer:
                 write_results(results, clip, writer.add, progress, watch, segmenter)
@@ -145,7 +152,9 @@ def segment_clip(
                 segmenter, clip, job, save, settings, writer.summary.statistics(), time.perf_counter() - started
             )
             plan = make_plan(segmenter.networks.with_options(**tracked), clip, has_prompts=options.has_prompts)
-            summary = summary.replace(source_facts=fingerprint, crop_box=box and list(box), plan=as_json(asdict(plan)))
+            summary = summary.replace(
+                source_facts=fingerprint, crop_box=analysis.crop and list(analysis.crop), plan=as_json(asdict(plan))
+            )
             write_summary(folder, summary)
     return summary
 
@@ -244,20 +253,11 @@ def _summary(
     statistics: MaskStatistics,
     seconds: float,
 ) -> Summary:
-    masks, source = segmenter.options.masks, job.source
+    masks = segmenter.options.masks
     return Summary(
         **dict(settings),
         **dict(statistics),
-        clip=clip.name,
-        source=source.display_name,
-        width=clip.width,
-        height=clip.height,
-        fps=round(float(clip.fps), 3),
-        clip_options={
-            "fps": source.fps and str(source.fps),
-            "levels": source.levels,
-            "keep_location": source.keep_location,
-        },
+        **clip_fields(job.source, clip),
         given_masks=" ".join(map(str, given_frames(clip, masks))) if masks else None,
         free_weights=segmenter.networks.free_weights,
         matting_file=matting_file(segmenter.networks.chosen.named_matting),

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Unpack
 
 from gsanet.results.clip_file import is_output_file
+from gsanet.results.render.analysis import Analysis, Analyzer
 from gsanet.results.render.edits import EditChanges, Edits
-from gsanet.results.render.framing import Crop
-from gsanet.results.render.two_passes import ObjectBoxes, Progress
+from gsanet.results.render.two_passes import Progress
 from gsanet.results.resume.provenance import Provenance, hash_source
 from gsanet.results.store.file_names import ID
 from gsanet.results.store.file_writer import FileWriter, is_image_file
@@ -19,7 +19,7 @@ from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_state import MASK_FOLDERS, read_state
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.folder_writer import CUTOUTS, parse_outputs
-from gsanet.results.store.other_size import open_at_any_size
+from gsanet.results.store.other_size import ResizedResults, open_at_any_size
 from gsanet.results.store.stored_masks import find_masks, missing_sources
 from gsanet.results.store.stored_results import StoredResults
 from gsanet.results.store.summary import Summary, read_summary, source_mismatch
@@ -65,8 +65,8 @@ def render(
         save: the contents of a file, or the outputs of a folder. A folder has those of the results if None.
         background: of a ``composite``. In a folder, that of the results if None.
         at: a time of the clip, in seconds or as ``1:02.5``. The image *out* shows the first frame from then on, with
-            the crop that a video with the same edits has.
-        clip: where the clip is now; None if it has not moved. For a file *out*, also the same footage in another size.
+            the crop and the light of a video with the same edits.
+        clip: where the clip is now; None if it has not moved. With an *out*, also the same footage in another size.
         matting: as for :class:`gsanet.Segmenter`; that of the results if None. If their file is missing or has
             changed, no network is used, with a warning.
         device: as for :class:`gsanet.Segmenter`.
@@ -103,14 +103,14 @@ def render(
             if frame is None:
                 written = writer.write(lambda images: stored.read(stored.clip), provenance, progress)
             else:
-                crops = _crops_of_video(stored, frame, chosen, writer.name.has_id, progress)
-                written = writer.write(lambda images: stored.read([frame]), provenance, None, crops=crops)
+                analyses = _analyses_of_video(stored, frame, chosen, writer, progress)
+                written = writer.write(lambda images: stored.read([frame]), provenance, None, analyses=analyses)
     elif ID in str(out):
         raise GsanetError(f"{ID} needs a file as --out, such as 'person{ID}.mov', and {out} is not one")
     else:
         target = source if out is None else Path(out, source.resolve().name)
         with lock_folders([target]):
-            stored = StoredResults.open(source, clip, matting, device)
+            stored = open_at_any_size(source, clip, matting, device)
             _write_folder(stored, target, save, text, chosen, overwrite, progress, on_commit)
         written = [target]
     if on_file is not None:
@@ -131,19 +131,19 @@ def _chosen_frame(clip: Clip, file: str | os.PathLike[str], at: float | str | No
     return frame
 
 
-def _crops_of_video(
-    stored: StoredResults, frame: Frame, edits: Edits, per_object: bool, progress: Progress | None
-) -> dict[int | None, Crop | None]:
-    """The crop that a video has of each object in a *frame*, or under the key None that of all objects."""
-    boxes = ObjectBoxes(stored.clip)
-    for result in stored.read(stored.clip if edits.reframes else ()):
-        boxes.add(result)
+def _analyses_of_video(
+    stored: StoredResults, frame: Frame, edits: Edits, writer: FileWriter, progress: Progress | None
+) -> dict[int | None, Analysis]:
+    """The analysis that a video has of each object in a *frame*, or under the key None that of all objects."""
+    analyzer = Analyzer(stored.clip, edits, writer.background, per_object=writer.name.has_id)
+    for result in stored.read(stored.clip if edits.needs_analysis else ()):
+        analyzer.add(result)
         if progress is not None:
-            progress(len(boxes), stored.clip.length)
-    if not per_object:
-        return {None: boxes.crop(edits)}
+            progress(len(analyzer), stored.clip.length)
+    if not analyzer.per_object:
+        return {None: analyzer.analysis()}
     (result,) = stored.read([frame])
-    return {item.id: boxes.crop(edits, item.id) for item, _ in result.selected_objects()}
+    return {item.id: analyzer.analysis(item.id) for item, _ in result.selected_objects()}
 
 
 def _with_matting(stored: StoredResults) -> StoredResults:
@@ -166,6 +166,8 @@ def _write_folder(
     on_commit: OnCommit | None,
 ) -> None:
     in_place = folder.is_dir() and folder.samefile(stored.folder)
+    if in_place and isinstance(stored, ResizedResults):
+        raise GsanetError(f"{stored.source.display_name} needs a folder of its own: give another --out than {folder}")
     existing = stored.summary if in_place else read_summary(folder)
     if not in_place and folder.exists() and not (overwrite and existing):
         advice = "--overwrite replaces its outputs" if existing else "choose another --out"
@@ -186,8 +188,10 @@ def _write_folder(
         stored = _with_matting(stored)
     target = stored if in_place else _other_folder(stored, folder, existing, kinds)
     results = stored.read(stored.clip)
-    with target.rewrite(results, kinds, background, edits, progress, overwrite=overwrite, on_commit=on_commit):
-        pass  # the summary keeps the values of the first run
+    with target.rewrite(results, kinds, background, edits, progress, overwrite=overwrite, on_commit=on_commit) as new:
+        if isinstance(stored, ResizedResults) and new.summary.mask_hashes is None:  # else those of the first run stay
+            for name, value in new.statistics:
+                setattr(new.summary, name, value)
     if is_other_clip:
         log.warning("%s held the results of another clip or time range: its files stay unless replaced", folder)
 

@@ -1,5 +1,6 @@
 """`render` with the same footage in another size."""
 
+import json
 from fractions import Fraction
 
 import cv2
@@ -55,8 +56,35 @@ def test_other_footage_is_refused_with_its_cause(results, clip, tmp_path, change
         render(results, tmp_path / "cutout.mov", clip=copy_of(clip, change, size))
 
 
-def test_a_master_cannot_be_compared_without_the_copy(results, clip, tmp_path):
+def test_a_master_works_without_the_copy_and_gets_a_warning(results, clip, tmp_path, caplog):
     master = copy_of(clip, list)
+    expected = render(results, tmp_path / "a.png", clip=master, at=0.25).read_bytes()
+    images = [frame.image for frame in open_clip(clip)]
     clip.unlink()
-    with pytest.raises(GsanetError, match="is not the clip of"):
-        render(results, tmp_path / "cutout.mov", clip=master)
+    assert render(results, tmp_path / "b.png", clip=master, at=0.25).read_bytes() == expected
+    assert caplog.text.count("is gone, so check that this is the same footage") == 1
+    with pytest.raises(GsanetError, match="3 frames instead of 4"):
+        render(results, tmp_path / "c.mov", clip=copy_of(master, lambda _: images[:3]))
+    with pytest.raises(GsanetError, match=r"is not the clip of .*, or has changed"):
+        render(results, tmp_path / "c.mov", clip=copy_of(master, lambda _: images[::-1], (96, 64)))
+
+
+def test_a_folder_of_frames_gets_results_of_its_own(results, clip, tmp_path):
+    (frames := tmp_path / "frames").mkdir()
+    for frame in open_clip(copy_of(clip, list)):
+        Image.fromarray(frame.image).save(frames / f"shot_{1001 + frame.index}.png")
+    summary = json.loads((results / "summary.json").read_text())
+    (results / "summary.json").write_text(json.dumps(summary | {"corrected": ["00002"]}))
+    folder = render(results, tmp_path / "large", clip=frames, save="masks,ids,cutout")
+    assert {Image.open(folder / kind / "shot_1004.png").size for kind in ("masks", "ids", "cutout")} == {(288, 192)}
+    summary = json.loads((folder / "summary.json").read_text())
+    assert (summary["width"], summary["corrected"]) == (288, ["shot_1003"])
+    assert summary["shots"][0]["last_frame"] == "shot_1004" and summary["ids"][0]["box"][2] > 96 / 2
+    clip.unlink()
+    assert Image.open(render(folder, tmp_path / "a.png", at=0.25)).size == (288, 192)
+
+
+@pytest.mark.parametrize("out", [None, "out"])
+def test_the_results_of_the_copy_stay_as_they_are(results, clip, tmp_path, out):
+    with pytest.raises(GsanetError, match="needs a folder of its own"):
+        render(results, out and tmp_path / out, clip=copy_of(clip, list), save="cutout", overwrite=True)

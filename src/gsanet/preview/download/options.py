@@ -13,7 +13,7 @@ from gsanet.utils.colors import parse_color
 from gsanet.utils.config import NonNegativeFloat, PositiveFloat, config_dataclass, parse_config
 from gsanet.utils.errors import GsanetError
 
-Format = Literal["png", "jpg", "gif", "webp", "webm", "prores", "mp4", "masks", "coco", "maps"]
+Format = Literal["png", "jpg", "gif", "webp", "webm", "prores", "mp4", "masks", "coco", "maps", "analysis"]
 
 ONE_FRAME = ("png", "jpg", "maps")
 """Formats that show only one frame: that at the start, or at ``at``."""
@@ -30,7 +30,8 @@ class _Format:
     """The required option of an export. Fields with defaults must follow it."""
 
     format: Format
-    """`masks` is a ZIP file of PNG masks. `maps` is the optical flow and the slot maps of the frame at `start`."""
+    """`masks` is a ZIP file of PNG masks. `maps` is the optical flow and the slot maps of the frame at `start`.
+    `analysis` is a JSON file with the polygons of `fill_holes` and the color curves of `match_light`."""
 
 
 @config_dataclass
@@ -59,7 +60,8 @@ class ExportOptions(Edits, _Format):
     end: PositiveFloat | None = None
     """Time at which the export ends, in seconds."""
     at: NonNegativeFloat | None = None
-    """Time of the frame that a `png` or `jpg` shows, in seconds. It has the crop of the video from `start` to `end`."""
+    """Time of the frame that a `png` or `jpg` shows, in seconds. It has the crop, the light and the background of the
+    video from `start` to `end`."""
     per_object: bool = False
     """Write one file for each object, into `objects.zip`."""
 
@@ -95,6 +97,8 @@ def export_options(
     replace(options, aspect=None, outline=None, outline_width=None).require_cutout(
         options.format not in NO_CUTOUT, advice
     )
+    if options.match_light and options.background == "transparent":
+        raise GsanetError("match_light changes only a composite: give a background")
     if options.at is not None and options.format not in ("png", "jpg"):
         raise GsanetError(f"at needs the format png or jpg, got {options.format}")
     if options.social and options.format != "mp4":

@@ -38,7 +38,7 @@ def file_sizes(
     frames: Sequence[PreviewFrame], export: ExportOptions, size: tuple[int, int], playback: Playback, folder: Path
 ) -> list[tuple[int, int]]:
     """Width and height of each file of a download. Arguments as for :func:`crops_around`."""
-    if export.format in NO_CUTOUT:
+    if export.format in (*NO_CUTOUT, "analysis"):
         return [(size[1], size[0])]
     pixel_aspect = Fraction(1) if export.social else export.pixel_aspect(Fraction(playback.pixel_aspect))
 

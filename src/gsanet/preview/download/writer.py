@@ -7,17 +7,17 @@ from functools import partial
 from math import inf
 from pathlib import Path
 
-import numpy as np
-
 from gsanet.preview.download import social
+from gsanet.preview.download.analysis import analyze, kept_maps, write_analysis
 from gsanet.preview.download.framing import crops_around, rendered_indices
 from gsanet.preview.download.options import NO_CUTOUT, ExportOptions
 from gsanet.preview.download.plan import object_ids, rendered_size
 from gsanet.preview.download.request import ExportRequest
-from gsanet.preview.frames import SOUND, decode_mask, read_mask, write_sound
+from gsanet.preview.frames import SOUND, write_sound
 from gsanet.preview.shots import shot_ranges
 from gsanet.results.clip_warnings import with_warnings
 from gsanet.results.correct.strokes import painted_in_frame
+from gsanet.results.render.analysis import Analysis
 from gsanet.results.render.background import open_background
 from gsanet.results.render.behind import open_behind
 from gsanet.results.render.renderer import Renderer
@@ -63,13 +63,18 @@ class DownloadWriter:
         """Writes a file into a new *folder*. Several files get a subfolder."""
         export = self._request.options
         folder.mkdir(parents=True)
-        if export.per_object:
+        if export.format == "analysis":
+            write_analysis(self._analyze(export, progress), folder / "analysis.json")
+        elif export.per_object:
             self._write_objects(export, folder / "objects", progress)
         elif export.format in NO_CUTOUT:
             self._write_masks(export, folder, progress)
         else:
             name = "cutout" if export.background == "transparent" else "composite"
             self._write_cutout(export, folder / name, progress)
+
+    def _analyze(self, export: ExportOptions, progress: Progress) -> Analysis:
+        return analyze(self._request.views, export, self._request.background or export.background, self.clip, progress)
 
     def _write_objects(self, export: ExportOptions, folder: Path, progress: Progress) -> None:
         """One file for each object."""
@@ -96,6 +101,7 @@ class DownloadWriter:
             views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps), Path()
         )
         size, start = rendered_size(crops, export, float(clip.pixel_aspect)), 0.0
+        _, holes, grades = self._analyze(export, progress)
         max_bytes, social_side = (export.max_megabytes or inf) * 1e6, float(_MIN_SIDE)
         if export.social:
             start, end = views[0].time, views[-1].time + clip.last_duration
@@ -117,11 +123,15 @@ class DownloadWriter:
         def write(long_side: float) -> int:
             text = self._request.background or export.background
             pixel_aspect = Fraction(1) if export.social else export.pixel_aspect(clip.pixel_aspect)
-            background = open_background(text, pixel_aspect, export.blur, clip.add_note)
+            background = open_background(
+                text, pixel_aspect, export.blur, clip.add_note, None if export.at is None else views[0].time
+            )
             behind = open_behind(export, pixel_aspect, clip.add_note)
             source = SourceColors.of(clip) if export.format == "prores" else None
             scaled = limited_size(size, int(long_side))
-            renderer = Renderer(clip, export, background, crops, scaled, export.tint, behind, source=source)
+            renderer = Renderer(
+                clip, export, background, crops, scaled, export.tint, behind, source=source, holes=holes, grades=grades
+            )
             with open_file(long_side) as file:
                 results = self._results(export, progress)
                 write_targets(results, clip, [Target(file, None, renderer)], "composite", None, start=start)
@@ -142,9 +152,7 @@ class DownloadWriter:
         shots = [number for number, shot in enumerate(shot_ranges(views)) for _ in shot]  # writers count them from 0
         for done, (index, frame) in enumerate(zip(indices, frames, strict=False), 1):
             view = views[index]
-            probability, nearest_ids = decode_mask(read_mask(Path(), view))
-            if export.objects is not None:
-                probability[~np.isin(nearest_ids, (0, *export.objects))] = 0
+            probability, nearest_ids = kept_maps(view, export)
             ids = nearest_ids if export.format == "coco" else None
             result = result_from_masks(frame, probability, ids, export.threshold)
             from_user = self._has_prompts or view.shot in request.marked_shots

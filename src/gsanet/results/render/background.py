@@ -50,7 +50,11 @@ class _ClipBackground:
 
 
 def open_background(
-    text: str, pixel_aspect: Fraction = Fraction(1), blur: int | None = None, note: Note = ignore_note
+    text: str,
+    pixel_aspect: Fraction = Fraction(1),
+    blur: int | None = None,
+    note: Note = ignore_note,
+    start: float | None = None,
 ) -> Background | None:
     """Opens a background; returns None for ``transparent``.
 
@@ -61,6 +65,7 @@ def open_background(
         pixel_aspect: of the segmented clip (:attr:`gsanet.video.clip.Clip.pixel_aspect`).
         blur: strength of ``blur`` (:attr:`gsanet.results.render.edits.Edits.blur`).
         note: gets a line if a file loses its sound or its transparency.
+        start: as for :class:`LoopedClip`.
 
     Raises:
         GsanetError: *text* is none of these, or cannot be read.
@@ -78,7 +83,7 @@ def open_background(
             filled = cache(partial(np.full, fill_value=parse_color(text), dtype=np.uint8))
             return lambda result, alpha: filled((*alpha.shape, 3))
     try:
-        clip = LoopedClip(text, pixel_aspect, note)
+        clip = LoopedClip(text, pixel_aspect, note, start)
     except GsanetError as error:
         choices = "a color (green, #00ff00), an image, a video, original, blur, grayscale or transparent"
         raise GsanetError(f"a background is {choices}; of {text!r}: {error}") from None

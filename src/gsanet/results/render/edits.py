@@ -1,4 +1,4 @@
-"""Declares the edits of a cut-out: its edge, outline, shadow, crop, size and place, and what lies behind it.
+"""Declares the edits of a cut-out: its edge, light, outline, shadow, crop, size and place, and what lies behind it.
 
 The options of the commands and the fields of the REST service are made from :class:`Edits`. ``--help`` imports this
 module, so it does without NumPy.
@@ -48,7 +48,7 @@ _MAX_RATIO = 10
 _SIDES = 16, isqrt(MAX_IMAGE_PIXELS)
 """Smallest and largest side of ``resolution``."""
 
-_MAX_MARGIN = 0.4
+_MAX_MARGIN, _MAX_HOLE = 0.4, 0.99
 
 _OF_SEGMENTER = frozenset({"model", "quality", "device", "precision", "runtime", "batch"})
 """Options of the command line that only :meth:`gsanet.Segmenter.from_pretrained` takes."""
@@ -65,10 +65,22 @@ def _parse_percent(value: object) -> object:
     return value
 
 
+def _check_percent(name: str, value: float, highest: float, example: float) -> None:
+    if not 0 <= value <= highest:
+        given = f"{value:g}: did you mean {value:g}%?" if 1 <= value <= 100 * highest else f"{100 * value:g}%"
+        raise ValueError(f"{name} must be like {example:.0%} or {example}, from 0% to {highest:.0%}, got {given}")
+
+
 @config_dataclass
 class Edits:
     """Edits of a cut-out, and of the background of a composite. Masks and annotations stay as they are."""
 
+    fill_holes: Annotated[float, BeforeValidator(_parse_percent)] = 0
+    """Close the holes of a subject up to this share of its area, such as 1% or 0.01.
+
+    A hole counts with its largest size in the shot, so it does not flicker."""
+    harden: bool = False
+    """Narrow the soft parts of the edge. Sharp parts stay as they are."""
     grow: Annotated[int, Field(ge=-200, le=200)] = 0
     """Move the edge of the subject outward by this many pixels. A negative number shrinks it."""
     feather: Annotated[float, Field(ge=0, le=200)] = 0
@@ -88,6 +100,9 @@ class Edits:
     result follows the subject."""
     shadow: bool = False
     """Put a soft shadow under the subject."""
+    match_light: bool = False
+    """Move the exposure, contrast and white balance of the subject toward those of the new background, and let its
+    light spill onto the rim."""
     outline: str | None = None
     """Draw a line in this color around the subject, such as white or #ffcc00."""
     outline_width: Annotated[float | None, Field(gt=0, le=200)] = None
@@ -113,10 +128,8 @@ class Edits:
             raise ValueError(f"aspect must be like 1:1 or 9:16, from 1:10 to 10:1, got {self.aspect[:80]!r}")
         if self.resolution is not None:
             self._check_resolution(self.resolution)
-        if self.margin is not None and not 0 <= self.margin <= _MAX_MARGIN:
-            lacks_sign = 1 <= self.margin <= 100 * _MAX_MARGIN
-            given = f"{self.margin:g}: did you mean {self.margin:g}%?" if lacks_sign else f"{100 * self.margin:g}%"
-            raise ValueError(f"margin must be like 10% or 0.1, from 0% to {_MAX_MARGIN:.0%}, got {given}")
+        _check_percent("fill_holes", self.fill_holes, _MAX_HOLE, 0.01)
+        _check_percent("margin", self.margin or 0, _MAX_MARGIN, 0.1)
         if self.outline is not None:
             try:
                 parse_color(self.outline)
@@ -176,6 +189,16 @@ class Edits:
     def reframes(self) -> bool:
         """Whether the result shows a box around the subject instead of the frame."""
         return self.crop or self.margin is not None or self.ratio is not None
+
+    @property
+    def needs_analysis(self) -> bool:
+        """Whether the first frame of the result depends on later masks."""
+        return self.reframes or self.fill_holes > 0 or self.match_light
+
+    @property
+    def of_composite(self) -> str | None:
+        """The name of a given edit that changes only a composite."""
+        return min(self.given().keys() & {"blur", "behind", "match_light"}, default=None)
 
     @property
     def centering_margin(self) -> float | None:
@@ -238,6 +261,8 @@ NO_EDITS = Edits()
 class EditChanges(TypedDict, total=False):
     """Fields of :class:`Edits` as optional keyword arguments, so that editors can complete them."""
 
+    fill_holes: str | float
+    harden: bool
     grow: int
     feather: float
     invert: bool
@@ -246,6 +271,7 @@ class EditChanges(TypedDict, total=False):
     resolution: str | Sequence[int] | None
     margin: str | float | None
     shadow: bool
+    match_light: bool
     outline: str | Sequence[int] | None
     outline_width: float | None
     blur: int | None

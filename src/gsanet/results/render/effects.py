@@ -19,12 +19,28 @@ from gsanet.video.resize import resize
 _STEP = 6
 """Largest radius of one dilation. Several small ones give nearly a disk, in time that is linear in its radius."""
 
+_HARDENING = 6
+"""Largest factor by which an edge gets steeper. Its noise grows as much. The page uses the same value."""
+
 _SHADOW_SIGMA, _SHADOW_DROP, _SHADOW_OPACITY = 0.015, 0.02, 0.4
 """Blur and downward shift of a shadow, relative to the short side of the result, and its darkness. The page uses the
 same values."""
 
 _SMALL_SIGMA = 3
 """A shadow is blurred at a size at which its standard deviation has this many pixels."""
+
+
+def hardened(matte: NDArray[Any]) -> NDArray[Any]:
+    """A *matte* (H,W) of 8 or 16 bits whose edges fall within two pixels, as far as :data:`_HARDENING` allows."""
+    if not (place := bounding_box(matte > 0, 1)):
+        return matte
+    part, matte, opaque = matte[place].copy(), matte.copy(), np.iinfo(matte.dtype).max
+    soft = np.flatnonzero((part > 0) & (part < opaque))
+    fall = cv2.morphologyEx(part, cv2.MORPH_GRADIENT, np.ones((3, 3), np.uint8)).take(soft) / opaque
+    steeper = (part.take(soft) - opaque / 2) / np.maximum(fall, 1 / _HARDENING) + opaque / 2
+    part.reshape(-1)[soft] = np.rint(steeper.clip(0, opaque))
+    matte[place] = part
+    return matte
 
 
 def edit_matte(matte: NDArray[Any], edits: Edits) -> NDArray[Any]:

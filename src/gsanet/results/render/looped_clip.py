@@ -29,6 +29,7 @@ class LoopedClip:
         source: a name that :func:`gsanet.open_clip` takes.
         pixel_aspect: of the composite.
         note: gets a line if the clip has sound.
+        start: the time of the composite at which the loop starts. If None, the first one that is shown.
 
     Attributes:
         frame: the current frame.
@@ -38,7 +39,7 @@ class LoopedClip:
         GsanetError: the source cannot be read, or only once.
     """
 
-    def __init__(self, source: str, pixel_aspect: Fraction, note: Note) -> None:
+    def __init__(self, source: str, pixel_aspect: Fraction, note: Note, start: float | None = None) -> None:
         with quiet_notes():  # they describe a clip that is segmented
             self._clip = clip = open_clip(source)
         if clip.live:
@@ -49,12 +50,12 @@ class LoopedClip:
         self._frames = self._loop_frames()
         self._next = next(self._frames)
         self.frame = self._next[1]
-        self._start_time: float | None = None
+        self._start_time = start
 
     def advance(self, time: float) -> bool:
         """Moves on to a *time* of the composite, and returns whether :attr:`frame` has changed.
 
-        The first call starts the loop. Times must not decrease.
+        Times must not decrease.
         """
         if self._start_time is None:
             self._start_time = time

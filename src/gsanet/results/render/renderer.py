@@ -1,10 +1,11 @@
 """The one renderer: for files and folders of ``segment``, ``render`` and ``correct``, and for the server's downloads.
 
-The order is: cut-out, edits of its edge, crop and place, tint, outline, shadow, the layer behind it, background. All
-steps but that layer work on RGB or on the planes of the decoder. A video whose encoder takes these planes never becomes
-RGB.
+The order is: cut-out, holes, edits of its edge, crop and place, light, tint, outline, shadow, the layer behind it,
+background. All steps but the light and that layer work on RGB or on the planes of the decoder. A video whose encoder
+takes these planes never becomes RGB.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
@@ -15,10 +16,12 @@ from numpy.typing import NDArray
 from gsanet.results.render.background import Background
 from gsanet.results.render.behind import BehindLayer
 from gsanet.results.render.edits import DEFAULT_BLUR, HIDING_BLUR, NO_EDITS, Edits
-from gsanet.results.render.effects import draw_outline, draw_shadow, edit_matte, tinted, with_alpha
+from gsanet.results.render.effects import draw_outline, draw_shadow, edit_matte, hardened, tinted, with_alpha
 from gsanet.results.render.frame_background import FrameBackground
 from gsanet.results.render.framing import Crop, box_at, crop_size, cut, cut_layer, placed
 from gsanet.results.render.ground_truth import Truth
+from gsanet.results.render.holes import Holes, close_holes, with_closed_holes
+from gsanet.results.render.light import Grade, relit
 from gsanet.results.render.panel import panel
 from gsanet.segment.matting.alpha import AnyRegion, matte
 from gsanet.segment.matting.colors import cut_out
@@ -55,6 +58,10 @@ class Renderer:
     """Gives ProRes more than 8 bits."""
     reuses_tiles: bool = True
     """Whether alpha may depend on earlier frames of the shot, which is faster."""
+    holes: Holes = field(default_factory=dict)
+    """To fill."""
+    grades: Sequence[Grade] = ()
+    """Of the subject in the composite."""
     _tiles: dict[int, TileCache] = field(default_factory=dict, init=False)
     _converter: VideoReformatter = field(default_factory=VideoReformatter, init=False)
     _converted: tuple[ImageArray, YuvImage] | None = field(default=None, init=False)
@@ -93,6 +100,7 @@ class RenderedFrame:
     def __init__(self, renderer: Renderer, result: FrameResult, tiles: TileCache | None) -> None:
         self.result, self._renderer, self._edits, self._tiles = result, renderer, renderer.edits, tiles
         self._unconverted = result.copy_with()  # reading the image of a result drops its planes
+        self._holes = renderer.holes.get(result.index, ())
         self._unplaced = box_at(renderer.crop, result.index)
         self._box = placed(self._unplaced, self._edits) if self._unplaced else None
         height, width = renderer.clip.height, renderer.clip.width
@@ -107,7 +115,10 @@ class RenderedFrame:
         if self._edits.shadow and file.path.suffix.lower() == ".gif" and renderer.background is None:
             renderer.clip.add_warning(GIF_LACKS_SHADOW)
         in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size) and not renderer.behind
-        whole_alpha, layer = self._layer_of(pixels) if in_planes else self._rgb_layer
+        if content == "composite" and renderer.grades:
+            whole_alpha, layer = self._composite_layer
+        else:
+            whole_alpha, layer = self._layer_of(pixels) if in_planes else self._rgb_layer
         image = layer.packed() if content == "cutout" else self._on_background(whole_alpha, layer)
         if renderer.source is None or file.path.suffix.lower() != ".mov":
             return image
@@ -122,14 +133,16 @@ class RenderedFrame:
     @property
     def composite(self) -> ImageArray:
         """The subject on the background, RGB. Without a background it is the cut-out, RGBA."""
-        return as_rgb(self._on_background(*self._rgb_layer))
+        return as_rgb(self._on_background(*self._composite_layer))
 
     @cached_property
     def alpha(self) -> NDArray[np.uint16]:
         """:attr:`gsanet.segment.result.FrameResult.matte` after the edits."""
         if self._edits.surrounds_subject:
             return self.cutout[..., 3] * np.uint16(257)
-        return cut(edit_matte(matte(self.result.pixels, self._region), self._edits), self._box, self._renderer.size)
+        alpha = close_holes(matte(self.result.pixels, self._region), self._holes)
+        alpha = edit_matte(hardened(alpha) if self._edits.harden else alpha, self._edits)
+        return cut(alpha, self._box, self._renderer.size)
 
     @property
     def matte(self) -> ImageArray:
@@ -166,15 +179,25 @@ class RenderedFrame:
     def _rgb_layer(self) -> tuple[ImageArray, Layer]:
         return self._layer_of(self.result.image)
 
-    def _layer_of(self, image: Pixels) -> tuple[ImageArray, Layer]:
+    @property
+    def _composite_layer(self) -> tuple[ImageArray, Layer]:
+        return self._layer_of(self.result.image, self._renderer.grades) if self._renderer.grades else self._rgb_layer
+
+    def _layer_of(self, image: Pixels, grades: Sequence[Grade] = ()) -> tuple[ImageArray, Layer]:
         """The edited alpha of the whole frame, and the finished subject in the kind of its *image*."""
         edits, size, layer, scale = self._edits, self._renderer.size, cut_out(image, self._region), 1.0
+        if self._holes:
+            layer = with_closed_holes(layer, image, self._holes)
+        if edits.harden:  # the colors stay, because those of the frame would bring back the old background
+            layer = Layer(layer.colors, hardened(layer.alpha))
         if edits.changes_alpha:
             alpha = edit_matte(layer.alpha, edits)
             layer = Layer(image, alpha) if edits.invert else with_alpha(layer, image, alpha)
         whole_alpha = layer.alpha
         if self._box and size:
             layer, scale = cut_layer(layer, self._box, size), size[0] / self._box[3]
+        if grades and (background := self._renderer.background):
+            layer = relit(layer, grades, self.result.index, background(self.result, layer.alpha), edits.scale)
         if self._renderer.tint is not None:
             layer = tinted(layer, self._renderer.tint)
         if edits.outline is not None:

@@ -8,10 +8,10 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
+from gsanet.results.render.analysis import NO_ANALYSIS, Analysis, Analyzer
 from gsanet.results.render.background import TRANSPARENT, check_background, open_background
 from gsanet.results.render.behind import open_behind
 from gsanet.results.render.edits import NO_EDITS, Edits
-from gsanet.results.render.framing import Crop
 from gsanet.results.render.renderer import Renderer
 from gsanet.results.render.two_passes import Progress, Results, TwoPasses
 from gsanet.results.resume.provenance import Provenance
@@ -98,7 +98,7 @@ class FileWriter:
         provenance: Provenance,
         progress: Progress | None,
         segmenter: Segmenter | None = None,
-        crops: Mapping[int | None, Crop | None] | None = None,
+        analyses: Mapping[int | None, Analysis] | None = None,
     ) -> list[Path]:
         """Writes the files, and returns their paths.
 
@@ -106,7 +106,7 @@ class FileWriter:
             open_results: returns the results. Its argument says whether they need their images.
             provenance: for the metadata of each file.
             segmenter: as in :func:`gsanet.results.clip_warnings.with_warnings`.
-            crops: the crop of each object, or under the key None that of all. If missing, a first pass finds them.
+            analyses: that of each object, or under the key None that of all. If missing, a first pass makes them.
 
         Raises:
             GsanetError: a file is an input or cannot be written, or no object was found for ``{id}``.
@@ -116,21 +116,22 @@ class FileWriter:
             check_not_input(other)
         make_folder(name.folder)  # a wrong one fails before the clip is segmented
         with ExitStack() as stack:
-            if crops is None and (edits.reframes or name.has_id):
-                passes = stack.enter_context(closing(TwoPasses(clip, progress)))
-                passes.read(open_results(False), per_object=name.has_id)
-                crops = {id: passes.box(edits, id) for id in passes.ids} if name.has_id else {None: passes.box(edits)}
+            if analyses is None and (edits.needs_analysis or name.has_id):
+                analyzer = Analyzer(clip, edits, self.background, per_object=name.has_id)
+                passes = stack.enter_context(closing(TwoPasses(analyzer, progress)))
+                passes.read(open_results(analyzer.needs_images))
+                analyses = {id: analyzer.analysis(id) for id in (sorted(analyzer.ids) if name.has_id else [None])}
                 results, progress = passes.results(), passes.progress
             else:
-                results, crops = open_results(True), {None: None} if crops is None else crops
-            if not crops:
+                results, analyses = open_results(True), {None: NO_ANALYSIS} if analyses is None else analyses
+            if not analyses:
                 path = Path(name)
                 raise GsanetError(
                     f"no object was found in {clip.name}, so {path} was not written: show one with --hint"
                 )
             targets, source = [], SourceColors.of(clip) if Path(name).suffix.lower() == ".mov" else None
             pixel_aspect = edits.pixel_aspect(clip.pixel_aspect)
-            for id, crop in crops.items():
+            for id, (crop, holes, grades) in analyses.items():
                 make_folder(name.path(id).parent)
                 output = OutputFile(
                     name.path(id),
@@ -142,7 +143,9 @@ class FileWriter:
                 )
                 background = open_background(self.background, pixel_aspect, edits.blur, clip.add_note)
                 behind = open_behind(edits, pixel_aspect, clip.add_note)
-                renderer = Renderer(clip, edits, background, crop, behind=behind, source=source)
+                renderer = Renderer(
+                    clip, edits, background, crop, behind=behind, source=source, holes=holes, grades=grades
+                )
                 targets.append(Target(stack.enter_context(output), id, renderer))
             write_targets(results, clip, targets, self.content, progress, segmenter)
         written = [target.output.path for target in targets]
@@ -195,6 +198,9 @@ def choose_content(file: Path, save: str | None, background: str | None = None, 
         raise GsanetError(f"{file.suffix} has no transparency: choose .webm, .webp or .mov, or a background")
     if edits.behind is not None and content != "composite":
         raise GsanetError(f"behind changes only a composite: leave out --save {save}")
+    if edits.match_light and content != "composite":
+        advice = "give a --background" if save is None else f"leave out --save {save}"
+        raise GsanetError(f"match_light changes only a composite: {advice}")
     edits.require_cutout(content in CUTOUTS, f"{file} shows the {content}; leave out --save {save}")
     return content
 

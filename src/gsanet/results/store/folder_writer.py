@@ -11,10 +11,10 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.results.render.analysis import NO_ANALYSIS, Analysis
 from gsanet.results.render.background import DEFAULT_BACKGROUND, TRANSPARENT, open_background
 from gsanet.results.render.behind import open_behind
 from gsanet.results.render.edits import NO_EDITS, Edits
-from gsanet.results.render.framing import Crop
 from gsanet.results.render.ground_truth import PANELS, open_ground_truth
 from gsanet.results.render.panel import to_uint8_gray
 from gsanet.results.render.renderer import RenderedFrame, Renderer
@@ -110,8 +110,8 @@ def parse_outputs(save: str | Iterable[str], background: object = None, edits: E
     background = edits.choose_background(None if background is None else str(background))
     if background is not None and kinds == DEFAULT:
         kinds += ("composite",)
-    if "composite" not in kinds and (unused := edits.given().keys() & {"blur", "behind"}):
-        raise GsanetError(f"{min(unused)} changes only the output composite: save it, too")
+    if "composite" not in kinds and edits.of_composite:
+        raise GsanetError(f"{edits.of_composite} changes only the output composite: save it, too")
     if background is not None and background != DEFAULT_BACKGROUND and "composite" not in kinds:
         raise GsanetError("a background is only for the output composite: save it, too, or remove the background")
     edits.require_cutout(not CUTOUTS.isdisjoint(kinds), f"save one of {', '.join(sorted(CUTOUTS))}")
@@ -128,7 +128,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         background: of a composite (:func:`gsanet.results.render.background.open_background`).
         truth: a folder of ground truth, for panels (:func:`gsanet.results.render.ground_truth.open_ground_truth`).
         fps: constant frame rate of the videos. If None, frames keep their times.
-        edits, box: the edits and the crop of the :class:`Renderer`.
+        edits, analysis: for the :class:`Renderer`.
         keyframe_panels: whether only frames with slot maps get a panel.
 
     Raises:
@@ -145,7 +145,7 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
         truth: str | os.PathLike[str] | None = None,
         fps: Fraction | None = None,
         edits: Edits = NO_EDITS,
-        box: Crop | None = None,
+        analysis: Analysis = NO_ANALYSIS,
         keyframe_panels: bool = False,
     ) -> None:
         self.folder = folder
@@ -155,7 +155,9 @@ class ClipWriter(AbstractContextManager["ClipWriter"]):
             clip,
             edits,
             open_background(background, pixel_aspect, edits.blur, clip.add_note) if "composite" in kinds else None,
-            box,
+            analysis.crop,
+            holes=analysis.holes,
+            grades=analysis.grades,
             behind=open_behind(edits, pixel_aspect, clip.add_note) if "composite" in kinds else None,
             truth=None if truth is None else open_ground_truth(Path(truth), clip.name),
             source=SourceColors.of(clip) if "prores" in kinds else None,

@@ -18,7 +18,7 @@ from gsanet.results.render.background import DEFAULT_BACKGROUND, background_hash
 from gsanet.results.render.behind import behind_hash
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.looped_clip import source_hash
-from gsanet.results.render.two_passes import Progress, Results, find_crop
+from gsanet.results.render.two_passes import Progress, Results, analyzed
 from gsanet.results.store.clip_summary import hash_mask, is_matting_file, matting_file, matting_hash
 from gsanet.results.store.find_results import no_masks_error
 from gsanet.results.store.folder_replacement import copy_tree
@@ -93,7 +93,7 @@ class StoredResults:
         if summary is None or not find_masks(folder):
             raise no_masks_error(folder)
         _require_own_masks(folder, summary)
-        source = _find_clip(summary, folder, moved_clip)
+        source = find_clip(summary, folder, moved_clip)
         named = find_named_matting(matting, summary.free_weights)
         return cls(folder, state, summary, source, open_part(source, summary), named, choose_devices(device))
 
@@ -261,16 +261,16 @@ class StoredResults:
         with (
             protect_inputs(input_files([self.source], background, edits.behind)),
             folder_transaction(self.folder, self.state, is_outdated, on_commit) as new,
-            find_crop(results, clip, edits, progress) as (results, box, progress),
+            analyzed(results, clip, edits, background, progress) as (results, analysis, progress),
         ):
-            with ClipWriter(new, clip, kinds, background=background, fps=fps, edits=edits, box=box) as writer:
+            with ClipWriter(new, clip, kinds, background=background, fps=fps, edits=edits, analysis=analysis) as writer:
                 write_results(results, clip, writer.add, progress, watch)
                 for file in protected:
                     (new / file.relative_to(self.folder)).unlink(missing_ok=True)
                 if {"frames", "yolo"} & {*kinds}:  # the writer needs both, to link the frames into yolo/
                     for kind in {"frames", "yolo"} - {*kinds}:
                         copy_tree(self.folder / kind, new / kind)
-            summary.crop_box = list(box) if box else summary.crop_box
+            summary.crop_box = list(analysis.crop) if analysis.crop else summary.crop_box
             yield PendingResults(new, summary, writer.summary.statistics())
             write_summary(new, summary)
 
@@ -315,7 +315,7 @@ def _require_own_masks(folder: Path, summary: Summary) -> None:
             raise GsanetError(f"{folder / kind} belongs to another clip than {summary.source}: move it away")
 
 
-def _find_clip(summary: Summary, out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
+def find_clip(summary: Summary, out: Path, moved: str | os.PathLike[str] | None) -> ClipSpec:
     """The clip of the results in *out*, with the settings of the first run."""
     stored, settings = summary.source_facts or {}, {**(summary.clip_options or {})}
     settings["fps"] = Fraction(settings["fps"]) if settings.get("fps") else None

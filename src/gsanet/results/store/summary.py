@@ -11,6 +11,7 @@ from gsanet.results.doubtful_frames import Run
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.files import write_text
 from gsanet.utils.text_files import FileFormatError, check_schema, parse_json
+from gsanet.video.clip import Clip
 from gsanet.video.inputs.clip_spec import ClipSpec
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.fingerprint import same_source, source_fingerprint
@@ -150,6 +151,13 @@ class Summary(MaskStatistics, ResultSettings):
         if unknown := changes.keys() - type(self).model_fields.keys():
             raise TypeError(f"a summary has no field {min(unknown)}")
         return self.model_copy(update=changes)
+
+
+def clip_fields(source: ClipSpec, clip: Clip) -> dict[str, Any]:
+    """The fields of a :class:`Summary` that describe the *clip* of a *source*."""
+    options = {"fps": source.fps and str(source.fps), "levels": source.levels, "keep_location": source.keep_location}
+    sizes = {"width": clip.width, "height": clip.height, "fps": round(float(clip.fps), 3)}
+    return {"clip": clip.name, "source": source.display_name, **sizes, "clip_options": options}
 
 
 def read_summary(folder: Path) -> Summary | None:

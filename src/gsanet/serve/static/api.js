@@ -65,6 +65,7 @@ export async function getJobs(ids) {
 export const getCrops = async (id, options) => (await query(`/v1/jobs/${id}/crops`, options)).json();
 export const getPlan = async (id, options) => (await query(`/v1/jobs/${id}/plan`, options)).json();
 export const getPreview = (id, after) => json(`/v1/jobs/${id}/preview?after=${after}`);
+export const getResult = async ({ url }) => (await query(url)).json();
 export const getSource = id => json(`/v1/jobs/${id}/source`);
 export const getThings = async (id, time) => (await query(`/v1/jobs/${id}/things`, { time })).json();
 export const getShotThings = async (id, time) => (await query(`/v1/jobs/${id}/things?time=${time}`)).json();

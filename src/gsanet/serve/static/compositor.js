@@ -1,22 +1,26 @@
 // Draws a frame with its mask, its background and its effects on a canvas, with WebGL.
 
-import { COMPOSITE, FILL_HOLES, GAUSSIAN, GROW, MATTE, SILHOUETTE, WITHOUT_OBJECT } from './shader.js';
+import { COMPOSITE, FILL_HOLES, GAUSSIAN, GROW, MATTE, SILHOUETTE, SOLID, VISIBLE_BACKGROUND, WITHOUT_OBJECT } from './shader.js';
 import { drawTitle } from './title.js';
 
 const BACKGROUNDS = ['transparent', 'original', 'blur', 'color', 'file', 'grayscale'];
-const TARGETS = ['matte', 'ping', 'pong', 'spare']; // textures with an opacity. Each pass of an edit reads one, and writes another.
+const TARGETS = ['matte', 'solid', 'ping', 'pong', 'spare']; // textures with an opacity. Each pass of an edit reads one, and writes another.
 const SMALL = ['holed', 'filled', 'blurred']; // textures with the reduced frame
-const SHADOWS = ['shadow', 'smeared']; // textures with the reduced result
-const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'title', 'stored', 'colors', ...TARGETS, ...SMALL, ...SHADOWS];
+const SHADOWS = ['shadow', 'smeared'], GLOWS = ['glow', 'spread']; // textures with the reduced result
+const UNITS = ['frame', 'mask', 'kept', 'backdrop', 'title', 'stored', 'colors', 'holes', ...TARGETS, ...SMALL, ...SHADOWS, ...GLOWS];
 const PREMULTIPLIED = ['backdrop', 'title']; // textures whose colors are multiplied by their alpha
 const GROW_STEP = 5; // most pixels in one pass
 
 // The server uses the same values.
 const SIGMA_PER_STRENGTH = 1 / 400, DEFAULT_BLUR = 10, SMALL_SIGMA = 6, OUTLINE = 1 / 300;
-const SHADOW_SIGMA = 0.015, SHADOW_DROP = 0.02, SHADOW_OPACITY = 0.4, SMALL_SHADOW_SIGMA = 3;
+const SHADOW_SIGMA = 0.015, SHADOW_DROP = 0.02, SHADOW_OPACITY = 0.4, SMALL_RESULT_SIGMA = 3;
+const HARDENING = 6, WRAP_SIGMA = 0.006, WRAP_STRENGTH = 0.5;
 
 /** The subject as the server has cut it out. The names are those of an export, which takes the title as a file. */
-export const UNEDITED = { grow: 0, feather: 0, invert: false, outline: undefined, outline_width: undefined, shadow: false, scale: 1, move: [0, 0], title: undefined };
+export const UNEDITED = {
+  fill_holes: 0, harden: false, grow: 0, feather: 0, invert: false, match_light: false,
+  outline: undefined, outline_width: undefined, shadow: false, scale: 1, move: [0, 0], title: undefined,
+};
 
 const rgb = hex => [1, 3, 5].map(i => parseInt(hex.slice(i, i + 2), 16) / 255);
 
@@ -24,6 +28,18 @@ const rgb = hex => [1, 3, 5].map(i => parseInt(hex.slice(i, i + 2), 16) / 255);
 function fitInside([x, y, width, height]) {
   const scale = Math.min(1, 1 / width, 1 / height), start = (at, side) => Math.max(0, Math.min(1 - scale * side, at + side * (1 - scale) / 2));
   return [start(x, width), start(y, height), scale * width, scale * height];
+}
+
+/** An image of a size that is opaque in the holes. */
+function drawHoles(holes, width, height) {
+  const context = new OffscreenCanvas(width, height).getContext('2d', { willReadFrequently: true });
+  for (const { polygon } of holes) {
+    context.beginPath();
+    for (const [x, y] of polygon) context.lineTo(x * width, y * height);
+    context.fill();
+    context.stroke(); // its points are the centers of the outermost pixels
+  }
+  return context.canvas;
 }
 
 export class Compositor {
@@ -58,10 +74,10 @@ export class Compositor {
 
   /**
    * Shows a frame. `crop` is x, y, width and height as fractions of the frame, and may reach beyond it. `pixelAspect` is the
-   * width of its pixels divided by their height.
+   * width of its pixels divided by their height. `holes` and `curves` are those of analysis.js.
    */
-  show({ image, mask, crop = [0, 0, 1, 1] }, pixelAspect) {
-    this.shown = [{ image, mask, crop }, pixelAspect];
+  show({ image, mask, holes = [], curves, crop = [0, 0, 1, 1] }, pixelAspect) {
+    this.shown = [{ image, mask, holes, curves, crop }, pixelAspect];
     if (!this.gl || this.gl.isContextLost()) return;
     const { gl, canvas } = this, width = Math.round(image.width * pixelAspect);
     const [shownWidth, shownHeight] = [width * crop[2], image.height * crop[3]].map(Math.round);
@@ -110,8 +126,8 @@ export class Compositor {
       gl.uniform1i(at('complete'), removed.size ? 0 : 1);
       gl.uniform1i(at('hasStored'), this.shown[0].mask.matte ? 1 : 0);
     });
-    const edited = this.#editMatte(look), lineWidth = this.#lineWidth(look);
-    const grown = this.#grow(edited, TARGETS.filter(name => ![edited, 'matte'].includes(name)), look.invert ? -lineWidth : lineWidth);
+    const base = this.#solidify(look), edited = this.#editMatte(base, look), lineWidth = this.#lineWidth(look);
+    const grown = this.#grow(edited, TARGETS.filter(name => ![edited, base, 'matte'].includes(name)), look.invert ? -lineWidth : lineWidth);
     const showsFrame = ['original', 'grayscale'].includes(look.background), hasBars = `${fitInside(this.crop)}` !== `${this.crop}`;
     if (look.background === 'blur' || (showsFrame && hasBars)) this.#blurFrame(edited, look.invert, showsFrame ? DEFAULT_BLUR : look.blur);
     const setSubject = at => {
@@ -120,21 +136,31 @@ export class Compositor {
       gl.uniform1f(at('inverted'), look.invert ? 1 : 0);
       gl.uniform1f(at('lineWidth'), lineWidth);
     };
+    const background = look.background === 'file' && !this.backdrop ? 'transparent' : look.background;
+    const backdropSize = background === 'file' ? this.#uploadBackdrop() : [1, 1];
+    const setScene = at => {
+      setSubject(at);
+      gl.uniform4fv(at('crop'), this.crop);
+      gl.uniform2fv(at('backdropSize'), backdropSize);
+      gl.uniform1i(at('background'), BACKGROUNDS.indexOf(background));
+      gl.uniform3fv(at('color'), rgb(look.color));
+    };
+    const curves = look.match_light && ['color', 'file'].includes(background) && this.shown[0].curves;
     if (look.shadow) this.#drawShadow(look.scale, setSubject);
+    if (curves) this.#drawBlurred(VISIBLE_BACKGROUND, GLOWS, WRAP_SIGMA * look.scale, setScene);
     gl.bindFramebuffer(gl.FRAMEBUFFER, null);
     gl.viewport(0, 0, canvas.width, canvas.height);
     this.#run(COMPOSITE, at => {
-      setSubject(at);
+      setScene(at);
+      gl.uniform1i(at('base'), UNITS.indexOf(base));
+      gl.uniform1i(at('isRelit'), curves ? 1 : 0);
+      if (curves) gl.uniform3fv(at('curves'), curves.flat());
+      gl.uniform1f(at('wrap'), WRAP_STRENGTH);
       gl.uniform1f(at('shaded'), look.shadow ? SHADOW_OPACITY : 0);
       gl.uniform4fv(at('steady'), fitInside(this.shown[0].crop));
-      gl.uniform4fv(at('crop'), this.crop);
-      const background = look.background === 'file' && !this.backdrop ? 'transparent' : look.background;
-      if (background === 'file') gl.uniform2f(at('backdropSize'), ...this.#uploadBackdrop());
-      gl.uniform1i(at('background'), BACKGROUNDS.indexOf(background));
       gl.uniform1i(at('isKeyed'), this.shown[0].mask.colors ? 1 : 0);
       const isDecorated = (look.tint || look.outline || look.shadow) && !this.override.background; // a correction marks the true frame
       gl.uniform1i(at('keepsFrame'), background === 'original' && !isDecorated ? 1 : 0);
-      gl.uniform3fv(at('color'), rgb(look.color));
       gl.uniform3fv(at('tint'), rgb(look.tintColor));
       gl.uniform1f(at('tinted'), look.tint ? 1 : 0);
       gl.uniform3fv(at('outline'), rgb(look.outline ?? '#000000'));
@@ -160,10 +186,21 @@ export class Compositor {
   /** Pixels of the shown image for one pixel of the clip. */
   get #pixel() { return this.size[1] / (this.frameHeight ?? this.size[1]); }
 
-  /** Grows and feathers the matte. Returns the name of the texture with the result. */
-  #editMatte({ grow, feather }) {
+  /** Fills the holes of the matte, and hardens it. Returns the name of the texture with the result. */
+  #solidify({ fill_holes: limit, harden }) {
+    const holes = this.shown[0].holes.filter(({ size }) => size <= limit);
+    this.#upload('holes', holes.length ? drawHoles(holes, ...this.size) : new ImageData(1, 1));
+    if (!holes.length && !harden) return 'matte';
+    return this.#pass(SOLID, 'matte', ['solid'], at => {
+      this.gl.uniform1f(at('hardening'), harden ? HARDENING : 1);
+      this.gl.uniform1f(at('pixel'), this.#pixel);
+    });
+  }
+
+  /** Grows and feathers the texture `source`. Returns the name of the texture with the result. */
+  #editMatte(source, { grow, feather }) {
     const targets = ['ping', 'pong'], sigma = feather * this.#pixel / 2;
-    const grown = this.#grow('matte', targets, grow * this.#pixel);
+    const grown = this.#grow(source, targets, grow * this.#pixel);
     return sigma ? this.#blur(grown, targets, sigma) : grown;
   }
 
@@ -190,15 +227,20 @@ export class Compositor {
 
   /** Draws the blurred silhouette of the subject into the texture "shadow". `setSubject` sets the uniforms of the subject. */
   #drawShadow(scale, setSubject) {
-    const { gl, canvas: { width, height } } = this, side = Math.min(width, height) * scale;
-    const sigma = side * SHADOW_SIGMA, reduction = Math.max(1, sigma / SMALL_SHADOW_SIGMA), [x, y, cropWidth, cropHeight] = this.crop;
-    this.#drawAtSize(SHADOWS, [width, height].map(pixels => Math.ceil(pixels / reduction)));
-    this.#attach('shadow');
-    this.#run(SILHOUETTE, at => {
+    const { width, height } = this.canvas, drop = Math.min(width, height) * scale * SHADOW_DROP / height, [x, y, cropWidth, cropHeight] = this.crop;
+    this.#drawBlurred(SILHOUETTE, SHADOWS, SHADOW_SIGMA * scale, at => {
       setSubject(at);
-      gl.uniform4f(at('crop'), x, y - cropHeight * side * SHADOW_DROP / height, cropWidth, cropHeight);
+      this.gl.uniform4f(at('crop'), x, y - cropHeight * drop, cropWidth, cropHeight);
     });
-    this.#blur('shadow', SHADOWS, sigma / reduction);
+  }
+
+  /** Draws a reduced result into the first of two `targets`, and blurs it. `share` is the blur, relative to the short side. */
+  #drawBlurred(shaders, targets, share, setUniforms) {
+    const { width, height } = this.canvas, sigma = Math.min(width, height) * share, reduction = Math.max(1, sigma / SMALL_RESULT_SIGMA);
+    this.#drawAtSize(targets, [width, height].map(pixels => Math.ceil(pixels / reduction)));
+    this.#attach(targets[0]);
+    this.#run(shaders, setUniforms);
+    this.#blur(targets[0], targets, sigma / reduction);
   }
 
   /** Gives some textures a size, and lets the next passes fill them. */

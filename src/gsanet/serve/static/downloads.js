@@ -68,6 +68,7 @@ export class Downloads {
     this.drawContents();
     this.crops.update(job.id, this.#cropOptions);
     this.plan.update(job.id, this.#planOptions);
+    this.editor.analysis.update({ ...this.editor.edits.options, ...this.#options() });
   }
 
   /** Says what the chosen kind of file will be, and what it will lack. */
@@ -136,6 +137,7 @@ export class Downloads {
       ...kind,
       ...(this.#isCutout ? this.editor.edits.options : {}),
       ...(background === 'blur' ? {} : { blur: undefined }),
+      ...($('match-light').disabled ? { match_light: undefined } : {}),
       per_object: this.#canSplit && $('per-object').checked,
       threshold: look.threshold,
       start: preview.time(start),
@@ -166,7 +168,8 @@ export class Downloads {
     notice('download');
     try {
       const known = this.plan.of(job.id)?.warnings ?? []; // the line beside Download names these
-      const options = this.#options(), files = await Promise.all([editor.look.file(this.#isSingleFrame), this.#titleFile()]);
+      const options = this.#options(), isStill = this.#isSingleFrame && !options.match_light; // the light is that of all frames
+      const files = await Promise.all([editor.look.file(isStill), this.#titleFile()]);
       submitted = await submitExport(job.id, options, ...files);
       this.exports.add(submitted.id);
       const done = await finished(submitted, ({ progress: { frames, total } }) => {

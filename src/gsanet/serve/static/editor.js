@@ -1,6 +1,7 @@
 // The editor: shows one job, and connects its playback, its look, its objects and its downloads.
 
 import { Actions, haveSameIds } from './actions.js';
+import { Analysis } from './analysis.js';
 import { getSource, stopJob } from './api.js';
 import { Compositor } from './compositor.js';
 import { Corrections } from './corrections.js';
@@ -35,6 +36,7 @@ export class Editor {
     this.objects = new Objects(this);
     this.edits = new Edits(this);
     this.placement = new Placement(this);
+    this.analysis = new Analysis(this);
     this.downloads = new Downloads(this);
     this.look = new Look(this.compositor, this.history, () => {
       this.downloads.draw();
@@ -226,7 +228,7 @@ export class Editor {
     this.downloads.drawContents();
     this.look.showAt(Math.max(0, this.preview.time(this.player.index) - this.preview.time(this.player.part[0])), this.player.playing);
     const crop = this.corrections.active ? undefined : this.downloads.cropAt(this.player.index);
-    this.compositor.show({ ...frame, mask: this.corrections.mask ?? frame.mask, crop }, this.preview.pixel_aspect);
+    this.compositor.show({ ...frame, ...this.analysis.at(this.player.index), mask: this.corrections.mask ?? frame.mask, crop }, this.preview.pixel_aspect);
     $('editor').style.setProperty('--aspect', this.compositor.canvas.width / this.compositor.canvas.height);
     this.placement.draw();
   }

@@ -3,9 +3,9 @@
 import { $, notice } from './page.js';
 import { TITLE_TOOLS, Title } from './title.js';
 
-const OF_SUBJECT = ['grow', 'feather', 'scale', 'move-x', 'move-y', 'outline-width', 'outline-color', 'margin']; // Reset clears these, and the boxes
+const OF_SUBJECT = ['fill-holes', 'grow', 'feather', 'scale', 'move-x', 'move-y', 'outline-width', 'outline-color', 'margin']; // Reset clears these, and the boxes
 const VALUES = [...OF_SUBJECT, 'blur', 'resolution', ...TITLE_TOOLS];
-const BOXES = ['invert', 'crop', 'center', 'outline', 'shadow'];
+const BOXES = ['harden', 'match-light', 'invert', 'crop', 'center', 'outline', 'shadow'];
 const HIDING_BLUR = '40'; // the default with Invert, which must hide a face. The server uses the same value.
 
 const aspects = () => [...document.querySelectorAll('[name=aspect]')];
@@ -41,6 +41,8 @@ export class Edits {
   get options() {
     const outlined = $('outline').checked;
     return {
+      fill_holes: number('fill-holes') / 100,
+      harden: $('harden').checked,
       grow: number('grow'),
       feather: number('feather'),
       invert: $('invert').checked,
@@ -49,6 +51,7 @@ export class Edits {
       resolution: this.resolution || undefined,
       margin: $('center').checked ? number('margin') / 100 : undefined,
       shadow: $('shadow').checked,
+      match_light: $('match-light').checked,
       outline: outlined ? $('outline-color').value : undefined,
       outline_width: outlined ? number('outline-width') : undefined,
       blur: number('blur'),
@@ -113,7 +116,7 @@ export class Edits {
 
   #draw() {
     const { compositor, downloads, placement, things } = this.editor;
-    for (const id of ['grow', 'feather', 'scale', 'outline-width', 'margin', 'blur']) $(`${id}-value`).textContent = $(id).value;
+    for (const id of ['fill-holes', 'grow', 'feather', 'scale', 'outline-width', 'margin', 'blur']) $(`${id}-value`).textContent = $(id).value;
     $('outline-style').hidden = !$('outline').checked;
     $('margin-style').hidden = !$('center').checked;
     $('aspects').disabled = Boolean(this.resolution); // it has a shape of its own

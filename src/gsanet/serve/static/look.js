@@ -37,6 +37,9 @@ export class Look {
     return this.scene ? (await fetch(this.scene.src)).blob() : this.own?.media?.fileFor(isSingleFrame);
   }
 
+  /** Identifies that image or video. */
+  get fileId() { return this.scene?.src ?? this.own?.id; }
+
   /** Shows a moving background at some seconds after the start of the part. */
   showAt(...playhead) {
     const media = this.own?.media;
@@ -100,6 +103,7 @@ export class Look {
     $('background-choose').hidden = chosen.value !== 'file';
     $('color').hidden = look.background !== 'color';
     $('blur-strength').hidden = look.background !== 'blur';
+    $('match-light').disabled = !['color', 'file'].includes(look.background);
     $('tint-color').hidden = !look.tint;
     $('compare-slider').hidden = !$('compare').checked;
     $('color-swatch').style.background = look.color;

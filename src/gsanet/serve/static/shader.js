@@ -1,4 +1,4 @@
-// GLSL in five steps: the opacity of the object, its edits, the blurred frame, the shadow, and the object on its background.
+// GLSL in six steps: the opacity of the object, its edits, the blurred frame, the shadow, the light wrap, and the object on its background.
 
 const vertex = (top, place) => `#version 300 es
 uniform vec4 crop; // x, y, width and height, as fractions of the image
@@ -58,6 +58,24 @@ void main() {
   bool isKept = complete || texelFetch(kept, objectOf(nearest(place)), 0).r > 0.0;
   float exact = hasStored ? texture(stored, place).r : min(1.0, pixel.a / 0.996);
   result = vec4(!isKept ? 0.0 : isExact ? exact : opacity(pixel.r));
+}`;
+
+// Fills holes, and hardens the edge.
+const solid = `${COMMON}
+uniform sampler2D holes;
+uniform float hardening; // largest factor by which an edge gets steeper
+uniform float pixel;     // of the clip, in pixels of the image
+
+float filled(vec2 at) { return max(texture(matte, at).r, texture(holes, at).a); }
+
+void main() {
+  float low = 1.0, high = 0.0;
+  for (int i = 0; i < 9; i++) {
+    float near = filled(place + vec2(i % 3 - 1, i / 3 - 1) * pixel / size);
+    low = min(low, near);
+    high = max(high, near);
+  }
+  result = vec4((filled(place) - 0.5) / max(high - low, 1.0 / hardening) + 0.5);
 }`;
 
 const grow = `${COMMON}
@@ -126,21 +144,35 @@ float lineAt(vec2 at) {
 const silhouette = `${SUBJECT}
 void main() { result = vec4(mix(lineAt(place), 1.0, alphaAt(place) * inside(place))); }`;
 
-const composite = `${SUBJECT}
+const SCENE = `${SUBJECT}
 uniform vec2 backdropSize; // part of the backdrop that is shown
 uniform int background;    // 0 transparent, 1 original, 2 blur, 3 color, 4 image or video, 5 grayscale
+uniform vec3 color;
+
+vec3 over(vec4 premultiplied, vec3 lower) { return premultiplied.rgb + (1.0 - premultiplied.a) * lower; }
+
+vec3 newBackground() { return background == 3 ? color : over(texture(backdrop, 0.5 + (spot - 0.5) * backdropSize), vec3(1.0)); }`;
+
+const visibleBackground = `${SCENE}
+void main() { result = vec4(newBackground() * (1.0 - alphaAt(place) * inside(place)), 1.0); }`;
+
+const composite = `${SCENE}
+uniform sampler2D holes;   // opaque where they are filled
+uniform sampler2D base;    // the opacity before it is grown and feathered
+uniform bool isRelit;
+uniform vec3 curves[33];   // its grade
+uniform sampler2D glow;    // the blurred visible background, in the shape of the result
+uniform float wrap;        // its opacity
 uniform vec4 steady;       // part of the blurred frame that fills the result
 uniform bool isKeyed;      // whether the server has keyed a plain backdrop
 uniform sampler2D colors;  // of a keyed object, without the tint of its backdrop
 uniform sampler2D title;   // between the object and its background
 uniform bool keepsFrame;   // whether the result is the frame itself, except where the title shows
-uniform vec3 color, tint, outline;
+uniform vec3 tint, outline;
 uniform sampler2D shadow;  // the blurred silhouette, in the shape of the result
 uniform float shaded;      // its opacity; 0 without a shadow
 uniform float tinted, split;
 uniform ivec2 pointed;     // ID of the object under the pointer
-
-vec3 over(vec4 premultiplied, vec3 lower) { return premultiplied.rgb + (1.0 - premultiplied.a) * lower; }
 
 vec2 spiral(int i, float count) { return sqrt(float(i) / count) * vec2(cos(float(i) * 2.39996), sin(float(i) * 2.39996)); }
 
@@ -160,20 +192,26 @@ vec3 unmixed(vec3 original, float alpha) {
 }
 
 vec3 objectColor(vec3 original, float editedAlpha) {
-  float alpha = texture(matte, place).r;
-  if (inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0) return original;
-  vec3 own = isKeyed ? texture(colors, place).rgb : unmixed(original, alpha);
+  float alpha = texture(base, place).r, unedited = texture(matte, place).r;
+  if (inverted > 0.0 || editedAlpha <= 0.0 || alpha <= 0.0 || (unedited < 1.0 && texture(holes, place).a > 0.5)) return original;
+  vec3 own = isKeyed ? texture(colors, place).rgb : unmixed(original, unedited);
   if (editedAlpha <= alpha) return own;
   return mix(own, original, (editedAlpha - alpha) / ((1.0 - alpha) * editedAlpha)); // added opacity shows the old background
+}
+
+vec3 relit(vec3 own) {
+  if (!isRelit) return own;
+  vec3 at = min(own, 0.9999) * float(curves.length() - 1), graded;
+  for (int i = 0; i < 3; i++) graded[i] = mix(curves[int(at[i])][i], curves[int(at[i]) + 1][i], fract(at[i]));
+  return graded + wrap * (1.0 - graded) * texture(glow, spot).rgb;
 }
 
 vec3 behind(vec3 original) {
   vec3 fill = texture(blurred, steady.xy + spot * steady.zw).rgb, scene = mix(fill, original, inside(place));
   if (background == 1) return scene;
   if (background == 2) return mix(fill, texture(blurred, place).rgb, inverted * inside(place));
-  if (background == 3) return color;
+  if (background == 3 || background == 4) return newBackground();
   if (background == 5) return vec3(dot(scene, vec3(0.299, 0.587, 0.114))); // as in OpenCV
-  if (background == 4) return over(texture(backdrop, 0.5 + (spot - 0.5) * backdropSize), vec3(1.0));
   ivec2 square = ivec2(gl_FragCoord.xy / max(size.x, size.y) * 60.0);
   return vec3(((square.x + square.y) & 1) == 0 ? 0.93 : 0.80);
 }
@@ -185,7 +223,7 @@ void main() {
   float alpha = alphaAt(place) * inside(place);
   vec4 letters = texture(title, spot);
   bool isUnchanged = keepsFrame && (letters.a == 0.0 || alpha >= 1.0);
-  vec3 shown = mix(isUnchanged ? original : objectColor(original, alpha), tint, 0.45 * tinted);
+  vec3 shown = mix(isUnchanged ? original : relit(objectColor(original, alpha)), tint, 0.45 * tinted);
   vec3 below = over(letters, behind(original)) * (1.0 - shaded * texture(shadow, spot).r);
   if (alpha < 1.0) shown = mix(mix(below, outline, lineAt(place)), shown, alpha);
   if (pointed != ivec2(0) && objectOf(nearest(place)) == pointed && inside(place) > 0.0) {
@@ -195,9 +233,11 @@ void main() {
 }`;
 
 export const MATTE = [vertex('corner.y', 'spot'), matte]; // into a texture, which has the rows of the image
+export const SOLID = [MATTE[0], solid];
 export const GROW = [MATTE[0], grow];
 export const GAUSSIAN = [MATTE[0], gaussian];
 export const WITHOUT_OBJECT = [MATTE[0], withoutObject];
 export const FILL_HOLES = [MATTE[0], fillHoles];
 export const SILHOUETTE = [vertex('corner.y', 'crop.xy + spot * crop.zw'), silhouette]; // into a texture with the rows of the result
+export const VISIBLE_BACKGROUND = [SILHOUETTE[0], visibleBackground];
 export const COMPOSITE = [vertex('1.0 - corner.y', 'crop.xy + spot * crop.zw'), composite]; // onto the canvas, which begins at the bottom
