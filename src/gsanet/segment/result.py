@@ -23,6 +23,7 @@ from gsanet.segment.matting.guided_filter import filter_alpha
 from gsanet.segment.matting.key import key_alpha
 from gsanet.segment.matting.network import open_matting
 from gsanet.segment.matting.tiles import TileCache
+from gsanet.segment.matting.user_outline import keep_outline
 from gsanet.segment.options import AUTO
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
@@ -234,6 +235,8 @@ class FrameResult:
             region = estimate_alpha(image, probability, self.threshold, network=network, tiles=tiles)
         else:
             region = filter_alpha(image, probability, self.threshold)
+        if region is not None and backdrop is None and self.from_user:
+            region = keep_outline(region, image, probability, self.threshold)
         if region is not None and part is not None:
             own = part.pixels[region.place]
             region.alpha[: own.shape[0], : own.shape[1]] *= own

@@ -106,16 +106,17 @@ def limit_alpha(region: AnyRegion, image: Pixels, source_alpha: ImageArray | Non
     if source_alpha is None:
         return region
     limit = as_rgb(padded_crop(source_alpha, region.place)).astype(np.float32) / 255
-    return _with_alpha(region, np.minimum(region.alpha, limit))
+    return with_alpha(region, np.minimum(region.alpha, limit))
 
 
 def hold_mask(region: AnyRegion, mask: NDArray[np.bool_], pixels: NDArray[np.bool_]) -> AnyRegion:
     """A *region* whose alpha equals the *mask* (H,W) of its frame in these *pixels* (H,W)."""
     held, values = (as_rgb(padded_crop(own.view(np.uint8), region.place)) for own in (pixels, mask))
-    return _with_alpha(region, np.where(held, values, region.alpha))
+    return with_alpha(region, np.where(held, values, region.alpha))
 
 
-def _with_alpha(region: AnyRegion, alpha: ProbMap) -> AnyRegion:
+def with_alpha(region: AnyRegion, alpha: ProbMap) -> AnyRegion:
+    """A *region* with another *alpha*."""
     if not isinstance(region, Region):
         return region._replace(alpha=alpha)
     soft = np.flatnonzero((alpha > 0) & (alpha < 1))
