@@ -1,6 +1,5 @@
 """`gsanet.correct`, and the sheet of the changed frames."""
 
-import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -21,7 +20,6 @@ from still_results import (
 import gsanet
 from gsanet.results.correct import sheet
 from gsanet.results.correct.sheet import ChangeSheet
-from gsanet.segment.result import FrameResult
 
 pytestmark = pytest.mark.fake_networks
 
@@ -60,18 +58,21 @@ def test_a_sheet_that_cannot_be_written_does_not_fail_the_correction(results, ca
     assert done == (NAMES[:1], NAMES, None) and "its sheet is missing" in caplog.text
 
 
-@given(st.lists(st.booleans(), max_size=100))
-def test_a_sheet_counts_all_changes_and_keeps_few_images_from_the_whole_clip(changes):
-    image, empty = np.zeros((4, 4, 3), np.uint8), np.zeros((4, 4), np.float32)
+@given(st.integers(0, 100))
+def test_a_sheet_keeps_few_images_from_the_whole_clip(count):
     collected = ChangeSheet()
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(sheet, "_draw", lambda result, caption: result.name)
+        patch.setattr(sheet, "_draw", lambda result, caption: result)
         patch.setattr(sheet, "_join", lambda rows: rows[0][0])
-        for index, differs in enumerate(changes):
-            collected.add(*(FrameResult(index, 0, str(index), image, empty + own, image, {}) for own in (0, differs)))
-    assert collected.names == [str(index) for index in np.flatnonzero(changes)]
-    assert collected._pairs == collected.names[:: collected._step]
-    assert min(8, len(collected.names)) <= len(collected._pairs) <= 16
+        for index in range(count):
+            collected.add(index, index)
+    assert collected._pairs == [*range(0, count, collected._step)]
+    assert min(8, count) <= len(collected._pairs) <= 16
+
+
+def test_no_image_is_drawn_without_a_sheet(results, monkeypatch):
+    monkeypatch.delattr(sheet, "_draw")
+    assert gsanet.correct(results, keep=ADDED).changed == NAMES
 
 
 def test_boxes_add_and_remove_their_things(results):

@@ -6,11 +6,14 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import numpy as np
+
 from gsanet.results.correct.folder import correct_results, undo_correction
 from gsanet.results.correct.sheet import ChangeSheet
 from gsanet.results.render.two_passes import Progress
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.segment.object_choice import prompt_text
+from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.paths import find_path
 
@@ -82,14 +85,21 @@ def correct(
         if kept or removed or frames:
             raise GsanetError("--undo takes no --keep, --remove or --frames: give these to the next command")
         return CorrectionResult([], undo_correction(folder, **common))
-    changes, names = ChangeSheet(), [*map(str, [frames] if isinstance(frames, str) else frames)]
-    marked = correct_results(folder, keep=kept, remove=removed, frames=names, on_change=changes.add, **common)
-    if sheet is not None and changes.names:
+    drawn, changed, names = ChangeSheet(), [], [*map(str, [frames] if isinstance(frames, str) else frames)]
+
+    def compare(before: FrameResult, after: FrameResult) -> None:
+        if not np.array_equal(before.mask, after.mask):
+            changed.append(after.name)
+            if sheet is not None:
+                drawn.add(before, after)
+
+    marked = correct_results(folder, keep=kept, remove=removed, frames=names, on_change=compare, **common)
+    if sheet is not None and changed:
         try:
-            return CorrectionResult(marked, changes.names, changes.save(Path(sheet).expanduser()))
+            return CorrectionResult(marked, changed, drawn.save(Path(sheet).expanduser()))
         except (GsanetError, OSError) as error:  # after an error, the user would correct again
             log.warning("the correction is done, but its sheet is missing: %s", error)
-    return CorrectionResult(marked, changes.names)
+    return CorrectionResult(marked, changed)
 
 
 def _as_texts(places: Places) -> list[str]:

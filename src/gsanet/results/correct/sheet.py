@@ -29,26 +29,19 @@ _COMMENT = b"gsanet: the frames of a correction"
 
 
 class ChangeSheet:
-    """Collects the changed frames. It keeps small images of a few, evenly spaced.
-
-    Attributes:
-        names: of all changed frames.
-    """
+    """Keeps small images of a few changed frames, evenly spaced."""
 
     def __init__(self) -> None:
-        self.names: list[str] = []
         self._pairs: list[Image.Image] = []
-        self._step = 1
+        self._count, self._step = 0, 1
 
     def add(self, before: FrameResult, after: FrameResult) -> None:
-        """Takes the two results of the next frame. Equal masks do not count."""
-        if np.array_equal(before.mask, after.mask):
-            return
-        if len(self.names) % self._step == 0:
+        """Takes the two results of the next changed frame."""
+        if self._count % self._step == 0:
             self._pairs.append(_join([[_draw(before, "before"), _draw(after, "after")]]))
             if len(self._pairs) > 2 * _FRAMES:
                 self._pairs, self._step = self._pairs[::2], 2 * self._step
-        self.names.append(after.name)
+        self._count += 1
 
     def save(self, file: Path) -> Path:
         """Writes the sheet as JPEG, and returns its path. Beside another file of this name, it gets a new one."""
