@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from gsanet.results.correct.folder import correct_results, undo_correction
+from gsanet.results.correct.folder import FolderOptions, correct_results, undo_correction
 from gsanet.results.correct.sheet import ChangeSheet
 from gsanet.results.render.two_passes import Progress
 from gsanet.results.store.folder_transaction import OnCommit
@@ -77,7 +77,7 @@ def correct(
             call.
     """
     folder, kept, removed = find_path(os.fspath(folder)), _as_texts(keep), _as_texts(remove)
-    common: dict[str, Any] = {
+    common: FolderOptions = {
         "clip": clip, "background": background, "behind": behind, "device": device, "matting": matting,
         "progress": progress, "on_commit": on_commit,
     }  # fmt: skip

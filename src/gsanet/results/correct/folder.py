@@ -6,13 +6,12 @@ from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import replace
 from itertools import filterfalse
 from pathlib import Path
-from typing import Any
+from typing import TypedDict, Unpack
 
-from gsanet.model_files.models import is_model_name, model_for
-from gsanet.model_files.packaged import is_tracker_file
 from gsanet.results.clip_warnings import is_about_masks, warn_of_doubts
 from gsanet.results.correct.folder_store import FolderStore, OnChange
 from gsanet.results.correct.journal import CorrectionJournal, open_journal
+from gsanet.results.correct.networks import stored_networks
 from gsanet.results.correct.painted_masks import (
     check_mask_files,
     edited_frames,
@@ -27,34 +26,28 @@ from gsanet.results.doubtful_frames import DoubtfulFrames, Run, contains
 from gsanet.results.render.ground_truth import PANELS
 from gsanet.results.render.two_passes import Progress, Results
 from gsanet.results.store.annotations import encode_rle
-from gsanet.results.store.clip_summary import matting_file, matting_hash
+from gsanet.results.store.clip_summary import matting_file
 from gsanet.results.store.find_results import find_results
 from gsanet.results.store.folder_locks import lock_folders
 from gsanet.results.store.folder_transaction import OnCommit
 from gsanet.results.store.stored_masks import FROM_OBJECTS, find_masks
 from gsanet.results.store.stored_results import PendingResults, StoredResults
 from gsanet.results.store.summary import Summary
-from gsanet.segment.matting.network import NONE
-from gsanet.segment.networks.choose import replaces_packaged_networks
-from gsanet.segment.networks.load import Networks
-from gsanet.segment.options import Options
-from gsanet.segment.presets import preset
 from gsanet.segment.result import FrameResult
 from gsanet.utils.errors import GsanetError
 from gsanet.utils.threads import heartbeat
 
-_FOLLOWING = (
-    "threshold",
-    "clean",
-    "keyframes",
-    "keyframe_interval",
-    "keyframe_overlap",
-    "flow_size",
-    "refine_size",
-    "size",
-    "scales",
-)
-"""Options of the first run that hold for a correction, too."""
+
+class FolderOptions(TypedDict, total=False):
+    """The arguments of :func:`gsanet.correct` that say how results are opened and written again."""
+
+    clip: str | os.PathLike[str] | None
+    background: str | os.PathLike[str] | None
+    behind: str | os.PathLike[str] | None
+    device: str
+    matting: str | os.PathLike[str] | None
+    progress: Progress | None
+    on_commit: OnCommit | None
 
 
 def correct_results(
@@ -63,34 +56,28 @@ def correct_results(
     keep: Sequence[str] = (),
     remove: Sequence[str] = (),
     frames: Sequence[str] = (),
-    clip: str | os.PathLike[str] | None = None,
-    background: str | os.PathLike[str] | None = None,
-    behind: str | os.PathLike[str] | None = None,
-    device: str = "auto",
-    matting: str | os.PathLike[str] | None = None,
-    progress: Progress | None = None,
-    on_commit: OnCommit | None = None,
     on_change: OnChange = lambda old, new: None,
+    **options: Unpack[FolderOptions],
 ) -> list[str]:
     """Applies the painted masks and the clicks, as :func:`gsanet.correct` describes.
 
     Returns:
         The names of the frames that were painted since the last run, or that clicks have changed.
     """
-    with _locked_results(Path(folder), clip, matting, device) as stored:
+    with _locked_results(Path(folder), options) as stored:
         clicks, changed = read_clicks(stored.clip, keep, remove), edited_frames(stored)
         edited = named_frames(stored, frames) | (changed & clicks.keys()) if frames else changed
-        changes_composite = background is not None or behind is not None
+        changes_composite = _changes_composite(options)
         if not (edited or clicks or changes_composite):
             raise _nothing_to_correct(stored)
-        outputs = _Outputs(stored, background, behind, on_commit)
+        outputs = _Outputs(stored, options)
         painted, waiting = edited | _painted_earlier(stored), changed - edited
         steps = plan_steps(stored, edited, clicks)
-        tasks = _Progress(progress, sum(len(step.frames) for step in steps), stored.clip.length or 0)
+        tasks = _Progress(options.get("progress"), sum(len(step.frames) for step in steps), stored.clip.length or 0)
         with open_journal(stored.folder, checksum(stored, steps), stored.clip) as journal:
             if journal.object_ids:
                 stored.clip.add_note(f"continues a stopped correction after {len(journal.object_ids)} changed frames")
-            runner = StepRunner(stored, _networks(stored), journal, (painted | waiting) - clicks.keys())
+            runner = StepRunner(stored, stored_networks(stored), journal, (painted | waiting) - clicks.keys())
             with heartbeat(tasks.report):
                 runner.run(steps, tasks.follow)
             marked = edited | (clicks.keys() & journal.corrected.keys())
@@ -103,20 +90,8 @@ def correct_results(
     return _names(stored, marked)
 
 
-def undo_correction(
-    folder: str | os.PathLike[str],
-    *,
-    clip: str | os.PathLike[str] | None = None,
-    background: str | os.PathLike[str] | None = None,
-    behind: str | os.PathLike[str] | None = None,
-    device: str = "auto",
-    matting: str | os.PathLike[str] | None = None,
-    progress: Progress | None = None,
-    on_commit: OnCommit | None = None,
-) -> list[str]:
+def undo_correction(folder: str | os.PathLike[str], **options: Unpack[FolderOptions]) -> list[str]:
     """Returns to the masks before the last correction, and writes all results again. Painted masks stay.
-
-    The arguments are those of :func:`gsanet.correct`.
 
     Returns:
         The names of the frames whose masks are restored.
@@ -125,13 +100,13 @@ def undo_correction(
         GsanetError: the results have no correction to undo, the clip or the background is missing, or a mask has
             changed during the call.
     """
-    with _locked_results(Path(folder), clip, matting, device) as stored:
-        outputs, painted_since = _Outputs(stored, background, behind, on_commit), _names(stored, edited_frames(stored))
+    with _locked_results(Path(folder), options) as stored:
+        outputs, painted_since = _Outputs(stored, options), _names(stored, edited_frames(stored))
         with results_before(stored, painted_since) as (before, restored):
             protected = [file for name, file in stored.mask_files.values() if name not in restored]
             with (
                 closing(before.read(stored.clip)) as results,
-                outputs.write(results, protected, progress, outdated=[undo_file(stored)]) as new,
+                outputs.write(results, protected, options.get("progress"), outdated=[undo_file(stored)]) as new,
             ):
                 for name in OF_MASKS:
                     setattr(new.summary, name, getattr(before.summary, name))
@@ -140,35 +115,32 @@ def undo_correction(
 
 
 @contextmanager
-def _locked_results(
-    path: Path, clip: str | os.PathLike[str] | None, matting: str | os.PathLike[str] | None, device: str
-) -> Iterator[StoredResults]:
+def _locked_results(path: Path, options: FolderOptions) -> Iterator[StoredResults]:
     """Locks the results at *path*, and only then opens them."""
     folder = find_results(path)
     with lock_folders([folder]):
-        stored = StoredResults.open(folder, clip, matting, device)
+        stored = StoredResults.open(folder, options.get("clip"), options.get("matting"), options.get("device", "auto"))
         check_mask_files(stored)
         yield stored
+
+
+def _changes_composite(options: FolderOptions) -> bool:
+    return options.get("background") is not None or options.get("behind") is not None
 
 
 class _Outputs:
     """Writes the outputs of *stored* results again.
 
     Raises:
-        GsanetError: a *background* or a layer *behind* the subject is given for results without a composite.
+        GsanetError: the *options* have a background or a layer behind the subject for results without a composite.
     """
 
-    def __init__(
-        self,
-        stored: StoredResults,
-        background: str | os.PathLike[str] | None,
-        behind: str | os.PathLike[str] | None,
-        on_commit: OnCommit | None,
-    ) -> None:
-        self.stored, self._kinds, self._on_commit = stored, _correctable_outputs(stored), on_commit
-        if (background is not None or behind is not None) and "composite" not in self._kinds:
+    def __init__(self, stored: StoredResults, options: FolderOptions) -> None:
+        self.stored, self._kinds, self._on_commit = stored, _correctable_outputs(stored), options.get("on_commit")
+        if _changes_composite(options) and "composite" not in self._kinds:
             raise GsanetError(f"{stored.folder} has no composite: `gsanet segment --resume --save composite` adds it")
-        self._background, self._edits = None if background is None else str(background), stored.find_edits(behind)
+        background, self._edits = options.get("background"), stored.find_edits(options.get("behind"))
+        self._background = None if background is None else str(background)
 
     def write(
         self,
@@ -305,24 +277,3 @@ class _Progress:
     def report(self) -> None:
         if self._report:
             self._report((self._followed + self._written) * self._length // (self._count + self._length), self._length)
-
-
-def _networks(stored: StoredResults) -> Networks:
-    """Those of the first run."""
-    is_named_model, refine = is_model_name(stored.summary.model), stored.options.get("refine")
-    matting = stored.cutout_fields["matting"]
-    is_own = not is_named_model and replaces_packaged_networks(refine, matting_hash(matting))
-    model = model_for(stored.summary.free_weights or is_own)
-    refine = refine or model.name
-    if is_tracker_file(refine) and not Path(refine).exists():
-        terms = "" if model.commercial_use else ", and its license allows only non-commercial use"
-        stored.clip.add_warning(
-            f"{refine}, the tracker of the first run, is not there: the packaged one replaces it{terms}"
-        )
-        refine = model.name
-    given = stored.summary.given
-    quality = given.get("quality")  # a preset also has settings that no option shows
-    following = {name: value for name, value in (given if quality else stored.options).items() if name in _FOLLOWING}
-    changes: dict[str, Any] = following | {"refine": refine, "matting": matting or NONE}
-    options = preset(quality, changes) if quality else Options(**changes)
-    return Networks(options, stored.devices, model=model)

@@ -68,10 +68,10 @@ def model_of(gsanet: Runtime, options: Options) -> Model:
 
 def model_beside_own(free_weights: bool, options: Options) -> Model:
     """The packaged model whose networks run beside a GSA-Net of the user. *free_weights* as for :func:`model_for`."""
-    return model_for(free_weights or replaces_packaged_networks(options.refine, _matting_name(options)))
+    return model_for(free_weights or _replaces_packaged_networks(options.refine, _matting_name(options)))
 
 
-def replaces_packaged_networks(refine: str | None, matting: str | None) -> bool:
+def _replaces_packaged_networks(refine: str | None, matting: str | None) -> bool:
     """Whether the options ``refine`` and ``matting`` are both off, or name files of the user.
 
     With the user's own GSA-Net, such a run accepts no license of a packaged model. Prompts, IDs and corrections still
