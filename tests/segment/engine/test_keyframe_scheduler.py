@@ -4,13 +4,14 @@ from itertools import pairwise
 
 import numpy as np
 import pytest
-from states import SHAPE, empty_shot, frame_state, moving, square, through_shots
+from states import SHAPE, empty_shot, frame_state, moving, plan_for, square, through_shots
 
 from gsanet import Segmenter, open_clip
 from gsanet.segment.engine.first_pass import FirstPass
 from gsanet.segment.engine.follower import Follower
 from gsanet.segment.engine.plan import Schedule
 from gsanet.segment.engine.scheduler import KeyframeScheduler
+from gsanet.segment.engine.shot import follow
 from gsanet.segment.motion.frames import Keyframe
 from gsanet.segment.networks.load import Networks
 
@@ -55,6 +56,17 @@ def schedule(frames, follower=None, large_area=1):
 
 def test_the_distance_grows_and_subjects_are_chosen_again_after_four_seconds():
     assert schedule(clip(160)) == ([0, 8, 24, 56, 88, 120, 152], [0, 8, 120])
+
+
+@pytest.mark.parametrize(("iou", "expected"), [(1.0, [0, 8, 24, 56]), (0.5, [*range(0, 60, 4)])])
+def test_without_a_first_pass_the_final_maps_set_the_distance(iou, expected):
+    follower, found = Scripted(), []
+    follower.iou = iou
+    limits = Schedule(first_distance=2, longest_distance=8, longest_choice=4, tolerance=0.25, large_area=1)
+    scheduler = KeyframeScheduler(None, lambda frame: found.append(frame.info.index) or square(4), 4, limits)
+    follower.segment_between = lambda frame, maps: maps
+    assert len([*follow(clip(60), follower, plan_for(), None, lambda: scheduler)]) == 60
+    assert found == expected
 
 
 def test_a_cut_starts_anew_and_a_short_shot_has_two_key_frames():

@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+from types import SimpleNamespace
 from zlib import crc32
 
 import numpy as np
@@ -15,9 +16,14 @@ from gsanet.cli.main import main
 from gsanet.results.correct import directions
 from gsanet.results.correct.folder import correct_results, undo_correction
 from gsanet.results.correct.journal import CorrectionJournal
+from gsanet.results.correct.local_correction import LocalCorrection, marked_changes
+from gsanet.results.correct.mends import Mend
+from gsanet.results.correct.options import Correction
+from gsanet.results.correct.store import FrameMaps
 from gsanet.results.resume.journal_records import encode_record
 from gsanet.segment.result import result_from_masks
 from gsanet.utils.errors import GsanetError
+from gsanet.video.clip import Frame
 from gsanet.video.images.io import write_ids, write_mask
 
 pytestmark = pytest.mark.fake_networks
@@ -59,6 +65,29 @@ def test_errors_of_the_tracker_elsewhere_are_not_taken(results, monkeypatch):
     correct_results(results)
     assert shown(results) == [{ADDED, LARGE, SMALL}] * FRAMES
     assert np.array_equal(np.asarray(Image.open(results / "probability" / "00000.png"))[20:], before[20:])
+
+
+def test_both_directions_share_the_features_of_the_marked_frame(results, monkeypatch):
+    remember, remembered = ClickNetwork.remember, []
+    monkeypatch.setattr(ClickNetwork, "remember_given", lambda *own: remembered.append(own[1]) or remember(*own))
+    paint(results, "00002.png")
+    correct_results(results)
+    assert len(remembered) > 1 and len({*map(id, remembered)}) == 1
+
+
+@pytest.mark.parametrize(("missing", "ends"), [(1, True), (8, False)])
+def test_a_correction_ends_when_only_the_outline_differs(missing, ends):
+    """After the marked frame, the stored masks lack some rows of the corrected part."""
+    whole, marked, later = (np.zeros((64, 96), np.uint16) for _ in range(3))
+    whole[10:50, 30:60], marked[20:50, 30:60], later[10 + missing : 50, 30:60] = 1, 1, 1
+    store = SimpleNamespace(maps=lambda index: FrameMaps(np.float32(later if index else marked), whole))
+    mends = SimpleNamespace(at=lambda index, size: Mend(whole > marked, np.zeros(size, bool)))
+    changes = marked_changes(Correction(), marked, whole)
+    local = LocalCorrection(store, Correction(), changes, lambda index: None, range(9))
+    for index in range(4):
+        frame = Frame(index, float(index), str(index), np.zeros((64, 96, 3), np.uint8))
+        assert local.apply(result_from_masks(frame, np.float32(whole), whole), mends) is not None
+    assert local.is_finished == ends
 
 
 def test_clicks_of_several_frames_and_commands_all_hold(results):

@@ -150,6 +150,13 @@ class ClickedChanges:
         return _near(gained, reach), _near(lost, reach)
 
 
+def clear_differences(old: Ids, new: Ids) -> Mask:
+    """The wide differences of two label images (h,w), and thin ones beyond the rim of an object, such as a cane."""
+    rim = max(2, round(SETTINGS.rim * old.shape[1]))
+    is_far = ((new > 0) & (distance_to(old > 0) > rim)) | ((old > 0) & (distance_to(new > 0) > rim))
+    return wide_parts(old != new, SETTINGS.coarse_rim) | is_far
+
+
 def _near(region: Mask, reach: float) -> Mask:
     """The pixels (h,w) that are at most this far from a *region*."""
     near = np.zeros_like(region)

@@ -23,6 +23,7 @@ from gsanet.results.render.two_passes import Results
 from gsanet.segment.engine.objects import ObjectManager
 from gsanet.segment.label_images import Ids, visible_ids
 from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.user_prompts import OTHER, with_removed
 from gsanet.segment.result import FrameResult
 from gsanet.video.clip import Clip
@@ -100,10 +101,12 @@ class Corrector:
             for sign, (_, changes) in directions.items()
             if changes
         }
+        (frame,) = self._clip.frames_at([marked])
+        shared = FrameFeatures(self.networks.tracker, frame.pixels)
         with closing(Mends(self._clip, corrected)) as mends, ExitStack() as stack:
             streams = []
             for sign, (done, _) in directions.items():
-                followed = track(self._clip, self.networks, self._store, corrected, indices[sign], done)
+                followed = track(self._clip, self.networks, self._store, corrected, indices[sign], done, shared)
                 stream = _new_results(followed, mends, limits.get(sign), skipped=marked if sign < 0 else None)
                 streams.append(stack.enter_context(closing(stream)))
             for index, result in merge(*streams, key=lambda frame: abs(frame[0] - marked)):

@@ -10,6 +10,7 @@ from gsanet.results.correct.store import FrameStore
 from gsanet.results.render.two_passes import Results
 from gsanet.segment.label_images import visible_ids
 from gsanet.segment.networks.load import Networks
+from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.options import Options
 from gsanet.segment.prompts.follow import follow_objects
 from gsanet.segment.prompts.other_objects import MaskedFrame
@@ -40,11 +41,20 @@ def frames_from(marked: int, frames: range, sign: int) -> range:
 
 
 def track(
-    clip: Clip, networks: Networks, store: FrameStore, corrected: CorrectedFrames, indices: range, done: int
+    clip: Clip,
+    networks: Networks,
+    store: FrameStore,
+    corrected: CorrectedFrames,
+    indices: range,
+    done: int,
+    shared: FrameFeatures,
 ) -> Results:
     """The tracker's results of the frames with these *indices*, after the first *done* ones.
 
     Shots count from 0 in this order. The stored maps take the place of GSA-Net: they say what else stands out.
+
+    Args:
+        shared: the features of the first frame, which serve both directions.
     """
 
     def stored_map(number: int) -> ProbMap | None:
@@ -62,6 +72,8 @@ def track(
         stored=stored_map,
         resume=resume,
         beyond=_views_of_hidden_objects(clip, indices, corrected),
+        shared=shared,
+        schedules_prompts=True,  # the mends carry small parts
     )
     with closing(results):
         for result in islice(results, bool(resume), None):

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import numpy as np
 
-from gsanet.results.correct.changes import ClickedChanges
+from gsanet.results.correct.changes import ClickedChanges, clear_differences
 from gsanet.results.correct.marks import kept_objects
 from gsanet.results.correct.mends import Mends
 from gsanet.results.correct.options import Correction
@@ -22,7 +22,7 @@ _SIDE = 960
 """Maximum long side at which changes are tracked."""
 
 _QUIET_SECONDS = 2.0
-"""A corrected part is followed until the old masks have been right for this time."""
+"""A corrected part is followed until the old masks have been right for this time, apart from their outlines."""
 
 
 class LocalCorrection:
@@ -57,7 +57,7 @@ class LocalCorrection:
         if (stored := self._store.maps(followed.index)) is None:  # the corrected job was unfinished
             return followed
         merged = self._merge(followed, stored, mends)
-        if merged is not None or self._last_change is None:
+        if self._last_change is None or (self._may_end and merged and _changes_clearly(stored, merged)):
             self._last_change = followed.time
         self.is_finished = self._may_end and abs(followed.time - self._last_change) > _QUIET_SECONDS
         return merged
@@ -137,6 +137,13 @@ def without_leftovers(probability: ProbMap, before: Mask, painted: Mask | None =
 def marked_changes(step: Correction, before: Ids, after: Ids) -> ClickedChanges:
     """The changes between the object IDs (H,W) of a marked frame *before* and *after* its correction."""
     return ClickedChanges.between(_reduced(kept_objects(before, step)), _reduced(after))
+
+
+def _changes_clearly(stored: FrameMaps, merged: FrameResult) -> bool:
+    """Whether a frame changes by more than its outline. Two runs never agree on that."""
+    assert merged.ids is not None
+    new = _reduced(merged.ids)
+    return bool(clear_differences(resize_mask(_labels(stored), new.shape[:2]), new).any())
 
 
 def _labels(maps: FrameMaps) -> Ids:

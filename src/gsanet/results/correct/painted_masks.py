@@ -8,6 +8,7 @@ import numpy as np
 
 from gsanet.flow.dis import DISFlow
 from gsanet.flow.warping import warp_labels
+from gsanet.results.correct.changes import clear_differences
 from gsanet.results.store.clip_summary import hash_mask
 from gsanet.results.store.stored_masks import find_masks, read_stored_mask
 from gsanet.results.store.stored_results import StoredResults
@@ -16,10 +17,9 @@ from gsanet.segment.label_images import Ids
 from gsanet.segment.prompts.mask_frames import frame_index
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.errors import GsanetError
-from gsanet.utils.masks import dilated, distance_to, wide_parts
+from gsanet.utils.masks import dilated, wide_parts
 from gsanet.video.clip import Clip
 from gsanet.video.color.yuv import resized_rgb
-from gsanet.video.images.io import Mask
 from gsanet.video.inputs.file_kinds import SUMMARY
 from gsanet.video.inputs.image_sequence import find_originals, image_files, shorten_list
 from gsanet.video.resize import limited_size, resize_mask
@@ -108,15 +108,9 @@ def before_painting(clip: Clip, index: int, neighbors: Sequence[int], ids_of: Ca
     images = {frame.index: resized_rgb(frame.pixels, size) for frame in clip.frames_at([index, *neighbors])}
     carried = [warp_labels(resize_mask(ids_of(own), size), DISFlow()(images[index], images[own])) for own in neighbors]
     before, small, rim = after, resize_mask(after, size), max(2, round(SETTINGS.rim * size[1]))
-    of_all = np.all([_clear_differences(old, small, rim) for old in carried], axis=0)
+    of_all = np.all([clear_differences(old, small) for old in carried], axis=0)
     for old in carried:
         region = dilated(of_all | wide_parts(old != small, SETTINGS.part_width), rim)
         is_changed = resize_mask(region, after.shape[:2]) & (before == after)
         before = np.where(is_changed, resize_mask(old, after.shape[:2]), before)
     return before
-
-
-def _clear_differences(old: Ids, new: Ids, rim: int) -> Mask:
-    """The wide differences of two label images (h,w), and thin ones beyond the *rim* of an object, such as a cane."""
-    is_far = ((new > 0) & (distance_to(old > 0) > rim)) | ((old > 0) & (distance_to(new > 0) > rim))
-    return wide_parts(old != new, SETTINGS.coarse_rim) | is_far

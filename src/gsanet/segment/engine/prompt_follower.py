@@ -12,7 +12,15 @@ from gsanet.segment.engine.objects import ClipObject, ObjectManager, Role
 from gsanet.segment.label_images import label_pixels
 from gsanet.segment.motion.frames import FrameState, Keyframe, ObjectMaps
 from gsanet.segment.networks.recognition import Appearance
-from gsanet.segment.networks.tracker import FULL_FRAME, INPUT_SIDE, MARGIN, EncodedCrop, Tracker, box_around
+from gsanet.segment.networks.tracker import (
+    FULL_FRAME,
+    INPUT_SIDE,
+    MARGIN,
+    EncodedCrop,
+    FrameFeatures,
+    Tracker,
+    box_around,
+)
 from gsanet.segment.settings import SETTINGS
 from gsanet.utils.masks import dilated, iou_at_least, object_mask, overlapping_components, wide_parts
 from gsanet.utils.timing import timed
@@ -29,6 +37,8 @@ class KnownFrame(NamedTuple):
     """(K,H,W), 0 and 1"""
     distractors: ProbMap | None = None
     """Other things in the frame, such as a second person, (H,W)."""
+    features: FrameFeatures | None = None
+    """Of its image, if several runs share them."""
 
 
 class _View(NamedTuple):
@@ -88,10 +98,10 @@ class PromptFollower(ObjectFollower):
         self._touching = _touching(self._given)
         self._union = ClipObject(Role.GIVEN)
         """The objects that touch in the first frame, as one. The tracker loses what it cannot assign to either."""
-        for image, maps, distractors in given:
-            self._remember_given(image, [*maps])
-            if distractors is not None:
-                self._remember_given(image, [*maps, distractors])
+        for known in given:
+            self._remember_given(known, [*known.maps])
+            if known.distractors is not None:
+                self._remember_given(known, [*known.maps, known.distractors])
         self._has_started = False
         self._views = {
             item: [_View(known.image, object_mask(known.maps[number])) for known in given if known.maps[number].any()]
@@ -101,8 +111,9 @@ class PromptFollower(ObjectFollower):
         self._missing: dict[ClipObject, list[Appearance]] = {}
         """The objects that this shot has not shown yet, with their appearances in other shots."""
 
-    def _remember_given(self, image: ImageArray, maps: Sequence[ProbMap]) -> None:
-        crop = self._network.encode(image, box_around(maps, (), (image.shape[0], image.shape[1]), MARGIN))
+    def _remember_given(self, known: KnownFrame, maps: Sequence[ProbMap]) -> None:
+        features = known.features or FrameFeatures(self._network, known.image)
+        crop = features.crop(box_around(maps, (), features.size, MARGIN))
         by_object = dict(zip(self._objects, maps, strict=False))
         if self._touching:
             by_object[self._union] = join_objects([by_object[item] for item in self._touching])

@@ -24,15 +24,16 @@ from gsanet.video.resize import resize
 
 
 class KeyframeScheduler:
-    """Skips the regular key frames of one shot that a *follower* does not need.
+    """Skips the regular key frames of one shot that the tracker does not need.
 
     Args:
-        find: runs GSA-Net.
+        follower: may confirm a key frame, which saves the call of *find*.
+        find: runs GSA-Net, or reads a stored map.
         interval: frames from one regular key frame to the next.
     """
 
     def __init__(
-        self, follower: SubjectFollower, find: Callable[[Keyframe], ProbMap], interval: int, limits: Schedule
+        self, follower: SubjectFollower | None, find: Callable[[Keyframe], ProbMap], interval: int, limits: Schedule
     ) -> None:
         self._follower, self._find, self._interval, self._limits = follower, find, interval, limits
         self._max_error = SETTINGS.disagreement * limits.tolerance
@@ -68,9 +69,9 @@ class KeyframeScheduler:
                 return self._add_keyframe(candidate)
         return frame
 
-    def adapt(self, frame: Keyframe) -> None:
-        """Doubles the distance if the first maps of a key frame are as expected, and halves it otherwise."""
-        maps, distance = frame.first_maps, self._pending.popleft()
+    def adapt(self, frame: Keyframe, maps: ObjectMaps) -> None:
+        """Doubles the distance if the *maps* of a key frame are as expected, and halves it otherwise."""
+        distance = self._pending.popleft()
         agrees = self._error(frame, maps) < self._max_error
         # The first frame of a shot has only its predicted IoU, so the tracker alone cannot confirm the next one.
         self._has_agreed = agrees and frame.link is not None
@@ -117,7 +118,7 @@ class KeyframeScheduler:
             return self._error(frame, maps) < self._max_error and not self._has_new_content(frame, maps)
 
         is_settled = self._has_agreed and not self._pending and frame.info.time < self._next_choice
-        if is_settled and (maps := self._follower.track(frame, is_expected)):
+        if is_settled and self._follower and (maps := self._follower.track(frame, is_expected)):
             frame.first_maps, frame.is_confirmed = maps, True
         else:
             frame.saliency = self._find(frame)

@@ -27,7 +27,8 @@ class Shot:
     Args:
         follower: gives the final maps of the key frames. After a *first_pass*, it is the second pass.
         network: without it, maps are warped along the flow.
-        scheduler: chooses the key frames. Without it, they arrive as such.
+        scheduler: chooses the key frames. Without it, they arrive as such. With it and without a *first_pass*, read
+            each interval before the next :meth:`step`.
         prepare: called with each key frame before it votes.
         reread: with it, a large frame between key frames waits without its image.
     """
@@ -105,7 +106,7 @@ class Shot:
         if self._first_pass and isinstance(frame, Keyframe):
             self._first_pass.track(frame)
             if self._scheduler:
-                self._scheduler.adapt(frame)
+                self._scheduler.adapt(frame, frame.first_maps)
 
     def _release(self, has_ended: bool) -> deque[FrameState]:
         """Removes the frames of the oldest interval, if it is ready."""
@@ -132,6 +133,8 @@ class Shot:
         """Revises the key frame at the end of the *frames*, and propagates its maps."""
         if isinstance(last := frames.pop(), Keyframe):
             self._key_maps = self._follower.step(last) if last.link else self._follower.start_shot(last)
+            if self._scheduler and not self._first_pass:
+                self._scheduler.adapt(last, self._key_maps)
         elif ends_shot:  # the last frame takes the place of a key frame
             last = last.as_keyframe(to_keyframe=self._flow)
             expected = {id: last.from_keyframe(probability) for id, probability in self._key_maps.items()}
@@ -156,10 +159,15 @@ def run_shots(
 
 
 def follow(
-    frames: Iterable[FrameState], follower: Follower, plan: EnginePlan, network: PropagationNetwork | None
+    frames: Iterable[FrameState],
+    follower: Follower,
+    plan: EnginePlan,
+    network: PropagationNetwork | None,
+    new_scheduler: Callable[[], KeyframeScheduler | None] = lambda: None,
 ) -> Iterator[FrameState]:
-    """Gives all *frames* the maps of their objects, in shots without optional parts."""
-    return chain.from_iterable(run_shots(frames, lambda: Shot(follower, plan, network), online=plan.online))
+    """Gives all *frames* the maps of their objects, in shots without a choice of subjects and a second pass."""
+    shots = run_shots(frames, lambda: Shot(follower, plan, network, scheduler=new_scheduler()), online=plan.online)
+    return chain.from_iterable(shots)
 
 
 def _with_ends(frames: Iterable[FrameState]) -> Iterator[tuple[FrameState, bool]]:

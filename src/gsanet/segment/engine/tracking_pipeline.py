@@ -43,6 +43,8 @@ class TrackingPipeline(Pipeline):
 
     Args:
         saliency: takes the place of GSA-Net.
+        schedules_prompts: whether the user's objects skip regular key frames, too. A small part hardly changes the
+            agreement of two masks, so the caller must carry it by other means.
     """
 
     def __init__(
@@ -51,9 +53,12 @@ class TrackingPipeline(Pipeline):
         clip: Clip,
         prompts: Prompts | None = None,
         saliency: StoredSaliency | None = None,
+        *,
+        schedules_prompts: bool = False,
         **arguments: Any,
     ) -> None:
         self._prompts, self._given_frames = prompts, prompts.frames if prompts else ()
+        self._schedules_prompts = schedules_prompts
         super().__init__(networks, clip, **arguments)
         self._saliency, self._tracker = saliency or self._open_saliency(), networks.tracker
         self._used_ids += prompts.ids if prompts else ()
@@ -166,9 +171,13 @@ class TrackingPipeline(Pipeline):
             return
         first.saliency = self._saliency.find(first)
         self._prompt_follower = PromptFollower([*maps], self._tracker, prompts.memory(first), self.plan.tracker_side)
-        # All regular key frames stay. A small part that the user has corrected would hardly change the agreement.
-        with closing(self._saliency.predict_frames(self._mark_keyframes(chain([first], rest)))) as found:
-            yield from follow(found, self._prompt_follower, self.plan, self.networks.propagation)
+        frames, plan, network = chain([first], rest), self.plan, self.networks.propagation
+        if plan.schedule and self._schedules_prompts:
+            scheduler = partial(KeyframeScheduler, None, self._saliency.find, plan.interval, plan.schedule)
+            yield from follow(frames, self._prompt_follower, plan, network, scheduler)
+            return
+        with closing(self._saliency.predict_frames(self._mark_keyframes(frames))) as found:
+            yield from follow(found, self._prompt_follower, plan, network)
 
     def _with_maps(self, frames: Iterable[FrameState], maps: ObjectMaps) -> Iterator[FrameState]:
         """Gives all *frames* the same *maps*. GSA-Net runs only for slot maps."""

@@ -9,6 +9,7 @@ from typing import Any
 from gsanet.segment.engine.tracking_pipeline import TrackingPipeline
 from gsanet.segment.networks.load import Networks
 from gsanet.segment.networks.saliency import StoredMaps, StoredSaliency
+from gsanet.segment.networks.tracker import FrameFeatures
 from gsanet.segment.prompts.other_objects import MaskedFrame
 from gsanet.segment.prompts.user_prompts import Clicks, Masks, UserPrompts
 from gsanet.segment.result import FrameResult
@@ -29,6 +30,7 @@ def follow_objects(
     stored: StoredMaps | None = None,
     resume: ResumePoint | None = None,
     beyond: Sequence[MaskedFrame] = (),
+    shared: FrameFeatures | None = None,
     **arguments: Any,
 ) -> Generator[FrameResult]:
     """Yields a result for each frame of *clip*, in order.
@@ -37,7 +39,7 @@ def follow_objects(
 
     Args:
         parts: as for :class:`UserPrompts`. Each one has a mask, or the last frame of a stopped run.
-        beyond: as for :class:`UserPrompts`.
+        beyond, shared: as for :class:`UserPrompts`.
         stored: takes the place of GSA-Net.
         resume, arguments: of :class:`TrackingPipeline`.
 
@@ -58,7 +60,7 @@ def follow_objects(
             masks = {**_mask_after_clicks(resume, later_clicks), **masks}
             if last.index not in masks:
                 masks, resumed = {last.index: last.ids, **masks}, last.index
-    prompts = UserPrompts(networks, clip, masks, later_clicks, parts, beyond, resumed)
+    prompts = UserPrompts(networks, clip, masks, later_clicks, parts, beyond, resumed, shared)
 
     def follow_backwards(gap: range) -> Iterator[FrameResult]:
         """The results of the frames in a *gap* before a mask, in the order of the clip."""

@@ -39,6 +39,7 @@ class UserPrompts(Prompts):
         parts: the frames that get the objects of the user. Each part has only its own masks. None: the whole clip.
         beyond: masks from outside the clip, which join the memory.
         resumed: index of a mask that is no prompt, but the last result of a stopped run.
+        shared: the features of the first frame, if other runs start there, too.
     """
 
     def __init__(
@@ -50,9 +51,10 @@ class UserPrompts(Prompts):
         parts: Sequence[range] | None = None,
         beyond: Sequence[MaskedFrame] = (),
         resumed: int | None = None,
+        shared: FrameFeatures | None = None,
     ) -> None:
         self._networks, self._clip, self._masks, self._clicks = networks, clip, masks, clicks
-        self._parts, self._beyond, self._resumed = parts, beyond, resumed
+        self._parts, self._beyond, self._resumed, self._shared = parts, beyond, resumed, shared
         self._indices, self._ids = {*masks, *clicks}, object_ids(masks.values())
         self._starts = sorted({*self._indices, *(part.start for part in parts or ())})
         self._known: list[MaskedFrame] = []
@@ -93,7 +95,8 @@ class UserPrompts(Prompts):
         first, *others = self._known
         is_lost = frame.stored_mask is not None and not first.mask.any()  # what is found may be the object
         found = None if is_lost else frame.saliency
-        return [self._known_frame(first, found), *(self._known_frame(own, None) for own in others)]
+        shared = None if frame.info.index else self._shared
+        return [self._known_frame(first, found, shared), *map(self._known_frame, others)]
 
     def other_masks(self, index: int, *, backwards: bool = False) -> list[MaskedFrame]:
         """The masks in the memory beside that of a frame. Earlier ones would undo its changes."""
@@ -133,14 +136,18 @@ class UserPrompts(Prompts):
         replaces = after.any() and (after != before).any() and _has_all_ids(before, self._result_ids)
         return with_removed(after, before > 0), [] if replaces else self._known
 
-    def _known_frame(self, known: MaskedFrame, found: ProbMap | None) -> KnownFrame:
+    def _known_frame(
+        self, known: MaskedFrame, found: ProbMap | None = None, shared: FrameFeatures | None = None
+    ) -> KnownFrame:
         """A frame for the memory. Its distractors are what the user has removed, and what else was *found* (h,w)."""
         maps = _to_maps(known.mask, self._result_ids)
         objects = object_mask(maps.max(0))
         distractors = (known.mask > 0) & ~objects
         if found is not None:
-            distractors |= find_distractors(FrameFeatures(self._networks.tracker, known.image), found, objects)
-        return KnownFrame(known.image, maps, distractors.astype(np.float32) if distractors.any() else None)
+            distractors |= find_distractors(
+                shared or FrameFeatures(self._networks.tracker, known.image), found, objects
+            )
+        return KnownFrame(known.image, maps, distractors.astype(np.float32) if distractors.any() else None, shared)
 
 
 def object_ids(masks: Iterable[NDArray[np.integer]]) -> list[int]:
