@@ -16,12 +16,12 @@ from gsanet.utils.errors import GsanetError
 from train_networks.choice.real_clips import CHOICES, ClipWithBoxes, ClipWithMasks, davis_clips, read_choices
 from train_networks.clips.free_library import open_free_library
 from train_networks.clips.library import Library, Reader, davis_videos
-from train_networks.labels.clip_records import COMMITTED_CLIPS, read_clips
-from train_networks.labels.free_images import CREDITS, read_credits
-from train_networks.labels.free_videos import FRAMES, VIDEO_NAMES, read_video_frame, read_video_names
+from train_networks.labels.clip_records import COMMITTED_CLIPS, ClipRecord, read_clips
+from train_networks.labels.free_files import COMMITS, CREDITS, FREE_CLIPS, FREE_LABELS, Credit, read_credits
+from train_networks.labels.free_videos import mask_video, read_masked_frame
 from train_networks.labels.photographs import read_labelled
 from train_networks.labels.records import COMMITTED, Record, read_records
-from train_networks.labels.sources import DAVIS, DUTS
+from train_networks.labels.sources import DAVIS, DUTS, file_name
 from train_networks.propagation.network import BACKBONE
 
 _HELD_OUT_GSANET = Path(__file__).parents[1] / "benchmarks" / "lite-fold1.safetensors"
@@ -29,9 +29,6 @@ _HELD_OUT_GSANET = Path(__file__).parents[1] / "benchmarks" / "lite-fold1.safete
 
 _MAX_OBJECTS_IN_BACKGROUND = 0.2
 """Share of a photograph. Larger objects in the background would teach GSA-Net to drop large subjects."""
-
-_MIN_FRAMES = 9
-"""Of a video with enough consecutive frames for propagation. Shorter ones are pairs of key frames."""
 
 _SHARED_LICENSES = {
     "facebook/dinov2-small": "Apache-2.0",
@@ -71,9 +68,9 @@ class TrainingData(ABC):
         """The images and videos of the detector and the tracker."""
         return self.library
 
+    @abstractmethod
     def for_propagation(self) -> Library:
-        """The images of the propagation network, and the videos that are long enough for it."""
-        return replace(self.library, videos=[video for video in self.library.videos if len(video) >= _MIN_FRAMES])
+        """The images of the propagation network, and videos with consecutive frames."""
 
     @staticmethod
     @abstractmethod
@@ -129,31 +126,48 @@ class DutsData(ResearchData):
 class FreeData(TrainingData):
     """That of the model ``free``. All of it allows commercial use."""
 
-    labels = COMMITTED.with_name("free_labels.jsonl.xz")
+    labels, clip_labels = FREE_LABELS, FREE_CLIPS
     # The choice learns from its GSA-Net.
-    files = (CREDITS, VIDEO_NAMES, *sorted(packaged_model("free").folder.glob("*.safetensors")))
+    files = (FREE_CLIPS, CREDITS, COMMITS, *sorted(packaged_model("free").folder.glob("*.safetensors")))
+
+    @cached_property
+    def credits(self) -> dict[str, Credit]:
+        """The origin of each file, by its name."""
+        return {credit.name: credit for credit in read_credits()}
 
     @cached_property
     def records(self) -> list[Record]:
         """The labels of each image. Raises a GsanetError for an image without a credit."""
-        records = read_records(self.labels)
-        if unknown := {record.name for record in records} - {credit.name for credit in read_credits()}:
-            raise GsanetError(f"{CREDITS.name} has no license for the image {min(unknown)} of {self.labels}")
+        return self._credited(read_records(self.labels), self.labels)
+
+    @cached_property
+    def clips(self) -> list[ClipRecord]:
+        """The model-labelled videos. Raises a GsanetError for one without a credit."""
+        return self._credited(read_clips(self.clip_labels), self.clip_labels)
+
+    def _credited[Labelled: (Record, ClipRecord)](self, records: list[Labelled], file: Path) -> list[Labelled]:
+        if unknown := {file_name(record.name) for record in records} - self.credits.keys():
+            raise GsanetError(f"{CREDITS.name} has no license for the file {min(unknown)} of {file}")
         return records
 
     @cached_property
     def library(self) -> Library:
-        subjects = {own.name: own.subject for own in read_credits()}
-        return open_free_library(self.folder, self.records, subjects).in_memory()
+        return open_free_library(self.folder, self.records, self.credits)
 
     def for_choice(self) -> tuple[list[ClipWithBoxes | ClipWithMasks], Library]:
         return [], self.library
 
     def for_tracker(self) -> Library:
-        """The frames of the videos of SA-V are as far apart as key frames. The later stages need consecutive ones."""
-        read = partial(read_video_frame, self.folder)
-        videos = [[partial(read, name, number) for number in range(FRAMES)] for name in read_video_names()]
-        return replace(self.library, videos=[*self.library.videos, *videos]).in_memory()
+        masked = [
+            [partial(read_masked_frame, self.folder, credit, masks, number) for number in range(len(credit.indices))]
+            for credit in self.credits.values()
+            if (masks := mask_video(credit))
+        ]
+        return replace(self.library, videos=masked).with_clips(self.folder, self.clips).in_memory()
+
+    def for_propagation(self) -> Library:
+        """The frames of SA-V are as far apart as key frames, so they serve only the tracker."""
+        return self.library.with_clips(self.folder, [clip for clip in self.clips if clip.step == 1]).in_memory()
 
     @staticmethod
     def propagation_backbone() -> Backbone:
@@ -162,11 +176,10 @@ class FreeData(TrainingData):
         return backbone
 
     def licenses(self) -> dict[str, str]:
-        by_name = {credit.name: credit.license for credit in read_credits()}
-        counts = Counter(by_name[record.name] for record in self.records)
-        photographs = {f"photographs ({name}): {count}": name for name, count in counts.items()}
+        counts = Counter(("videos" if own.frames else "photographs", own.license) for own in self.credits.values())
+        files = {f"{kind} ({name}): {count}": name for (kind, name), count in counts.items()}
         labellers = dict.fromkeys(("facebook/sam2.1-hiera-base-plus", "google/owlvit-base-patch32"), "Apache-2.0")
-        return _SHARED_LICENSES | labellers | photographs | {"videos and masks of SA-V": "CC BY 4.0"}
+        return _SHARED_LICENSES | labellers | files | {"masks of SA-V": "CC BY 4.0"}
 
 
 TRAINING_DATA: dict[str, type[TrainingData]] = {"lite": ResearchData, "free": FreeData}

@@ -14,7 +14,7 @@ import os
 import subprocess
 import sys
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from fractions import Fraction
 from itertools import islice
@@ -79,7 +79,7 @@ def read_sources() -> list[Source]:
         if row["frames"] != "-":
             width, height = map(int, row["size"].split("x"))
             reduction = Reduction(int(row["frames"]), int(row["step"]), width, height, Fraction(row["fps"]))
-        sources.append(Source(*(row[name] for name in Source._fields[:-1]), reduction))
+        sources.append(Source(**{name: row[name] for name in Source._fields[:-1]}, reduction=reduction))
     return sources
 
 
@@ -107,6 +107,16 @@ def download_file(repository: str, commit: str, path: str) -> bytes:
     """The content of one file of a *repository*."""
     with _partial_clone(repository, commit) as clone:
         return _git(clone, repository, "cat-file", "blob", f"{commit}:{path}")
+
+
+def download_files(repository: str, commit: str, paths: Sequence[str]) -> Iterator[tuple[str, bytes]]:
+    """Each of the *paths* of a *repository*, with its content. One request downloads them all."""
+    with _partial_clone(repository, commit) as clone:
+        blobs = _git(clone, repository, "rev-parse", *(f"{commit}:{path}" for path in paths)).decode().split()
+        options = ("--quiet", "--filter=blob:none", "--no-tags", "--no-write-fetch-head")
+        _git(clone, repository, "-c", "fetch.negotiationAlgorithm=noop", "fetch", *options, "origin", *blobs)
+        for path, blob in zip(paths, blobs, strict=True):
+            yield path, _git(clone, repository, "cat-file", "blob", blob)
 
 
 @contextmanager
@@ -152,7 +162,7 @@ def reduce_video(video: bytes, reduction: Reduction, first_frame: int = 0) -> by
     """
     frames, step, width, height, fps = reduction
     reduced, count = io.BytesIO(), 0
-    with av.open(io.BytesIO(video)) as reader, av.open(reduced, "w", format="mp4") as writer:
+    with av.open(io.BytesIO(video), "r") as reader, av.open(reduced, "w", format="mp4") as writer:
         stream = writer.add_stream("libx264", fps, options=_X264, width=width, height=height, pix_fmt="yuv420p")
         for frame in islice(reader.decode(video=0), first_frame, first_frame + frames * step, step):
             image = frame.to_ndarray(format="rgb24", width=width, height=height, interpolation="AREA")

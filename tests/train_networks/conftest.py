@@ -10,10 +10,11 @@ from scipy.io import savemat
 
 from gsanet.video import VideoWriter
 from train_networks.clips.library import Library
-from train_networks.labels.free_images import read_credits
-from train_networks.labels.free_videos import FRAMES
+from train_networks.labels.clip_records import ClipRecord
+from train_networks.labels.free_files import Credit
+from train_networks.labels.free_videos import REPOSITORY
 from train_networks.labels.records import Label, Record, encode_mask, read_records, write_records
-from train_networks.labels.sources import COCO, COCO_VALIDATION, FOLDERS, ROOMS, STREETS
+from train_networks.labels.sources import COCO, COCO_VALIDATION, FOLDERS, ROOMS, STREETS, clip_path, split_name
 from train_networks.training_data import FreeData
 from worlds import make_world
 
@@ -54,28 +55,57 @@ def library(data):
 
 
 @pytest.fixture
-def free_data(data, tmp_path):
-    """Only two photographs with credited names: the person, and a room."""
+def add_credit(monkeypatch):
+    """Replaces the credits of the training data with those that it is called for."""
+    credits = []
+    monkeypatch.setattr("train_networks.training_data.read_credits", lambda: credits)
+
+    def add(name, **fields):
+        credits.append(Credit(name, "", "", "", "", "CC0", "", "")._replace(**fields))
+        return credits[-1]
+
+    return add
+
+
+@pytest.fixture
+def free_data(data, tmp_path, monkeypatch, add_credit):
+    """Only two photographs: the person, and a room."""
     person, folder = read_records(data / "labels.jsonl")[0], tmp_path / FOLDERS[COCO]
-    first, second = (credit.name for credit in read_credits()[:2])
     folder.mkdir(parents=True)
-    shutil.copy(data / FOLDERS[COCO] / "1.jpg", folder / f"{first}.jpg")
-    shutil.copy(data / FOLDERS[ROOMS] / "1_kitchen.jpg", folder / f"{second}.jpg")
-    write_records(tmp_path / "free.jsonl", [person._replace(name=first), person._replace(name=second, things=[])])
+    shutil.copy(data / FOLDERS[COCO] / "1.jpg", folder)
+    shutil.copy(data / FOLDERS[ROOMS] / "1_kitchen.jpg", folder / "2.jpg")
+    for name in "12":
+        add_credit(name, split="val2017")
+    write_records(tmp_path / "free.jsonl", [person, person._replace(name="2", things=[])])
+    write_records(tmp_path / "clips.jsonl", [])
+    monkeypatch.setattr(FreeData, "clip_labels", tmp_path / "clips.jsonl")
     return FreeData(tmp_path, tmp_path / "free.jsonl")
 
 
 @pytest.fixture
-def free_video(free_data, monkeypatch):
-    """Gives the *free_data* one video of SA-V, in which a red square moves to the right. Returns its masks."""
-    masks = np.zeros((FRAMES, *SIZE), bool)
+def free_video(free_data, add_credit):
+    """Gives the *free_data* videos in which a red square moves to the right. Returns their masks.
+
+    One has a video of its masks. Of two others, frames 2 to 11, and frames 1 and 3 are labelled.
+    """
+    masks = np.zeros((12, *SIZE), bool)
     for number, mask in enumerate(masks):
         mask[40:80, 8 * number : 8 * number + 40] = True
-    folder = free_data.folder / "real_clips/VideoMaMa/mav_sav"
-    folder.mkdir(parents=True)
-    for part, color in {"rgb": (230, 20, 20), "mask": (255, 255, 255)}.items():
-        with VideoWriter(folder / f"square_{part}.mp4", Fraction(4)) as writer:
+    videos = {
+        f"{REPOSITORY}/square_rgb.mp4": "0:12:1",
+        "owner/name/track.mp4": "2:12:1",
+        "owner/name/pair.mp4": "1:4:2",
+    }
+    _, *labelled = (add_credit(name, frames=frames) for name, frames in videos.items())
+    for name, color in (dict.fromkeys(videos, (230, 20, 20)) | {f"{REPOSITORY}/square_mask.mp4": (255,) * 3}).items():
+        file = clip_path(free_data.folder, *split_name(name))
+        file.parent.mkdir(parents=True, exist_ok=True)
+        with VideoWriter(file, Fraction(4)) as writer:
             for mask in masks:
                 writer.write(mask[..., None] * np.uint8(color))
-    monkeypatch.setattr("train_networks.training_data.read_video_names", lambda: ["square"])
+    clips = [
+        ClipRecord(*split_name(own.name), own.indices.start, [*map(encode_mask, masks[own.indices])], own.indices.step)
+        for own in labelled
+    ]
+    write_records(free_data.clip_labels, clips)
     return masks

@@ -1,5 +1,6 @@
 """The labels of whole things."""
 
+import json
 from pathlib import Path
 
 import numpy as np
@@ -10,6 +11,7 @@ from gsanet.segment.networks.detector import Kind
 from gsanet.utils.errors import GsanetError
 from train_networks.labels import sources
 from train_networks.labels.detr import mask_box
+from train_networks.labels.free_files import list_free_jobs
 from train_networks.labels.labeller import as_one_dish, assign_owners, ignore_lost_people
 from train_networks.labels.photographs import Instance, Photograph, read_street, with_drawn_outline
 from train_networks.labels.records import COMMITTED, Record, decode_mask, encode_mask, read_records, write_records
@@ -121,3 +123,30 @@ def test_a_box_gives_the_stable_mask_rather_than_one_with_scraps(order):
     sam = Sam.__new__(Sam)  # without the download
     sam._model, sam._features, sam._size, sam._scale = lambda **_: output, None, SIZE, torch.ones(2)
     np.testing.assert_array_equal(sam.outline(mask_box(legs)), legs)
+
+
+def test_segments_are_the_largest_masks_beside_the_things():
+    person, wall, floor = rectangle(0, 60, 0, 20), rectangle(0, 25, 19, 100), rectangle(40, 60, 30, 100)
+    sam = Sam.__new__(Sam)  # without the download
+    sam.masks_at = lambda _: [floor, rectangle(0, 10, 30, 50), wall, rectangle(30, 40, 10, 30), ~person]
+    np.testing.assert_array_equal(sam.segments(person), [wall & ~person, floor])
+
+
+def test_the_jobs_of_free_have_frames_segments_and_restored_boxes(tmp_path, add_credit):
+    annotations = {
+        "categories": [{"id": 1, "name": "person"}],
+        "images": [{"id": 7, "width": 640, "height": 480}],
+        "annotations": [{"image_id": 7, "category_id": 1, "bbox": [20, 40, 100, 200], "iscrowd": 0}],
+    }
+    (tmp_path / "coco/annotations").mkdir(parents=True)
+    (tmp_path / "coco/annotations/instances_train2017.json").write_text(json.dumps(annotations))
+    credits = [
+        add_credit("a/b/000000000007.jpg", split="train2017", size="320x240"),
+        add_credit("a/b/cat.jpg", subject="animal"),
+        add_credit("a/b/pair.mp4", frames="0:3:2"),
+        add_credit("a/b/track.mp4", frames="5:7:1"),
+    ]
+    squeezed, *others = list_free_jobs(tmp_path, credits)
+    assert squeezed.size == (240, 320) and squeezed.boxes[0].box.tolist() == [10, 20, 60, 120] and squeezed.has_segments
+    segments = {"cat.jpg": False, "pair.mp4#0": True, "pair.mp4#2": True, "track.mp4#5": False, "track.mp4#6": False}
+    assert {job.name.removeprefix("a/b/"): job.has_segments for job in others} == segments

@@ -11,8 +11,8 @@ from gsanet.model.backbone import build_backbone
 from gsanet.model_files.header import read_header
 from gsanet.model_files.imagenet import load_imagenet
 from gsanet.model_files.models import PACKAGED_ENCODER, packaged_model
-from train_networks.labels.credits import CREDITS_PAGE, format_credits
-from train_networks.labels.free_images import CREDITS, read_credits
+from train_networks.labels.credits import CREDITS_PAGE, format_credits, photo_page
+from train_networks.labels.free_files import read_commits, read_credits
 from train_networks.run import sha256
 from train_networks.training_data import FreeData
 
@@ -29,12 +29,12 @@ def test_all_bundled_networks_after_the_first_are_of_the_logged_run():
 def test_every_input_of_the_model_free_allows_commercial_use():
     manifest = json.loads((Path(train_networks.__file__).parent / "log" / "free" / "manifest.json").read_text())
     data, folder = FreeData(Path()), packaged_model("free").folder
-    assert manifest["inputs"] == {file.name: sha256(file) for file in (data.labels, *data.files, PACKAGED_ENCODER)}
-    assert {CREDITS.name, "free.safetensors", "free.backbones.safetensors"} <= manifest["inputs"].keys()
-    assert manifest["licenses"] == data.licenses()
+    for file in (PACKAGED_ENCODER, folder / "free.safetensors", folder / "free.backbones.safetensors"):
+        assert sha256(file) == manifest["inputs"][file.name]
     attribution = {"CC BY", "CC BY 2.0", "CC BY 2.5", "CC BY 3.0", "CC BY 3.0 at", "CC BY 4.0"}
     unrestricted = {"CC0", "public domain", "no known restrictions"}
-    assert {*manifest["licenses"].values()} <= {"Apache-2.0", "MIT", *attribution, *unrestricted}
+    for licenses in (manifest["licenses"], data.licenses()):  # of the logged run, and of the next one
+        assert {*licenses.values()} <= {"Apache-2.0", "MIT", *attribution, *unrestricted}
     trained = {*folder.glob("*.onnx"), *folder.glob("*.json")} - {
         PACKAGED_ENCODER,
         folder / "base.graph.onnx",
@@ -54,8 +54,19 @@ def test_the_gsanet_of_free_has_imagenet_backbones_and_only_rendered_data():
         assert torch.equal(tensor, expected[name.partition(".backbone.")[2]].to(tensor.dtype)), name
 
 
-def test_the_package_credits_each_photograph_of_the_model_free():
+def test_the_package_credits_each_file_of_the_model_free():
     page = CREDITS_PAGE.read_text(encoding="utf-8")
     assert page == format_credits(), "run python -m train_networks.labels.credits"
-    assert "| train2017/000000000030 | CC BY 2.0 | <https://www.flickr.com/photo.gne?id=3573516590> |" in page
-    assert all(credit.author and credit.url for credit in read_credits() if not credit.split)
+    assert "[30](https://www.flickr.com/photo.gne?id=3573516590)" in page
+    for credit in read_credits():
+        if credit.split:
+            assert photo_page(credit) in page
+        else:
+            assert credit.author and credit.url.startswith("http")
+            assert f"- {credit.author}, {credit.license}, <{credit.url}>: " in page
+
+
+def test_each_repository_has_a_whole_commit():
+    commits = read_commits()
+    assert commits.keys() == {credit.repository for credit in read_credits()} - {""}
+    assert {len(commit) for commit in commits.values()} == {40}  # a server refuses an abbreviated one

@@ -42,12 +42,12 @@ def test_spectators_stand_on_the_ground_and_stay_out_of_the_mask(library):
 
 
 def test_riders_and_vehicles_have_their_own_shares(data):
-    training, validation = read_records(data / "labels.jsonl")
+    training = read_records(data / "labels.jsonl")[0]
     person, held, other = training.things
     training = training._replace(things=[person, held._replace(category="bicycle"), other._replace(category="bicycle")])
     found = {
         share: [id for read in readers for id, thing in read().things.items() if thing.prominent]
-        for share, readers in dataset.group_subjects(data, [training, validation])
+        for share, readers in dataset.group_subjects(data, [training])
     }
     assert found == {dataset.SHARES["people"]: [1], dataset.SHARES["riders"]: [2], dataset.SHARES["vehicles"]: [3]}
 

@@ -13,7 +13,8 @@ from gsanet.video import VideoWriter
 from train_networks.clips.shots import draw_clip
 from train_networks.clips.style import Style
 from train_networks.labels import clips
-from train_networks.labels.clip_records import clip_file, read_clips
+from train_networks.labels.clip_records import read_clips
+from train_networks.labels.sources import clip_file
 
 SIZE = (96, 128)
 
@@ -71,13 +72,8 @@ def test_labelled_clips_become_videos_of_the_generator(library, tmp_path, monkey
 
 
 def test_a_missing_clone_is_named(tmp_path):
-    with pytest.raises(GsanetError, match="clone owner/name from GitHub"):
+    with pytest.raises(GsanetError, match=r"name/clip\.mp4 of owner/name"):
         clip_file(tmp_path, "owner/name", "clip.mp4")
-
-
-@pytest.mark.usefixtures("free_video")
-def test_the_propagation_network_of_free_gets_no_video_with_distant_frames(free_data):
-    assert free_data.for_tracker().videos and not free_data.for_propagation().videos
 
 
 def test_each_source_of_the_committed_clips_has_credit_and_is_in_no_test_set():

@@ -20,9 +20,10 @@ from gsanet.utils.masks import THRESHOLD, object_mask, weighted_mean
 from gsanet.utils.types import ImageArray, ProbMap
 from gsanet.video.images.io import read_rgb
 from gsanet.video.resize import resize
-from train_networks.labels.clip_records import clip_file, read_frames
+from train_networks.labels.clip_records import read_frames
 from train_networks.labels.detr import Box, box_iou
 from train_networks.labels.photographs import read_prominent
+from train_networks.labels.sources import clip_file
 
 CHOICES = Path(__file__).with_name("choices.jsonl")
 
@@ -49,7 +50,7 @@ class ClipWithBoxes(NamedTuple):
 
     def images(self, data: Path) -> list[ImageArray]:
         """Its frames."""
-        return read_frames(clip_file(data, self.repository, self.path), self.start, FRAMES)
+        return read_frames(clip_file(data, self.repository, self.path), range(self.start, self.start + FRAMES))
 
     def is_subject(self, index: int, detection: Detection) -> bool | None:
         """The label of a *detection* in the frame with this *index*, if it has one."""

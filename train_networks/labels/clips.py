@@ -22,8 +22,9 @@ from gsanet.utils.masks import object_mask, wide_parts
 from gsanet.utils.types import ImageArray
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limit_size
-from train_networks.labels.clip_records import COMMITTED_CLIPS, ClipRecord, clip_file, read_clips, read_frames
+from train_networks.labels.clip_records import COMMITTED_CLIPS, ClipRecord, read_clips, read_frames
 from train_networks.labels.records import encode_mask, write_records
+from train_networks.labels.sources import clip_file
 
 FRAMES = 9
 """Of a labelled part: a training sample, and a later key frame."""
@@ -75,7 +76,7 @@ def label_clip(teacher: Segmenter, data: Path, repository: str, path: str) -> Cl
     file = clip_file(data, repository, path)
     if (start := liveliest_start(file)) is None:
         return None
-    images = read_frames(file, start, FRAMES)
+    images = read_frames(file, range(start, start + FRAMES))
     masks = [*teacher.segment(images, keyframes=False)]
     return ClipRecord(repository, path, start, [*map(encode_mask, masks)]) if is_steady(images, masks) else None
 

@@ -8,10 +8,11 @@ import numpy as np
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.utils.masks import distance_to, fill_holes
 from gsanet.utils.types import ImageArray
-from gsanet.video.images.io import Mask, read_rgb
-from gsanet.video.resize import resize, resize_mask
+from gsanet.video.images.io import Mask
+from gsanet.video.resize import limited_size, resize, resize_mask
 from train_networks.labels.detr import SURE, Detector, box_area, box_iou, inside_box, mask_box
 from train_networks.labels.owl import SubjectFinder
+from train_networks.labels.photographs import read_image
 from train_networks.labels.records import UNNAMED, Label, Record, decode_mask, encode_mask
 from train_networks.labels.sam import Sam
 from train_networks.labels.sources import (
@@ -58,9 +59,8 @@ class Labeller:
     def __call__(self, data: Path, job: Job) -> Record:
         """The labels of an image in the folder *data*."""
         file = image_file(data, job.source, job.name)
-        image = read_rgb(file)
-        scale = min(1, MAX_SIDE / max(image.shape))
-        size = (round(scale * image.shape[0]), round(scale * image.shape[1]))
+        image = read_image(file, job.source, job.name)
+        size = job.size or limited_size((image.shape[0], image.shape[1]), MAX_SIDE)
         image, boxes = resize(image, size), job.boxes
         if boxes is None:
             boxes = self._detect(image)
@@ -79,9 +79,13 @@ class Labeller:
         if job.source == ROOMS:
             taken = np.any([np.zeros(size, bool), *(mask for _, mask in things)], axis=0)
             things += [(UNNAMED, mask) for mask in self._sam.detect(taken)]
-        return ignore_lost_people(
-            Record(job.source, job.name, size, assign_owners(things), encode_mask(ignored)), boxes
-        )
+        record = Record(job.source, job.name, size, assign_owners(things), encode_mask(ignored))
+        record = ignore_lost_people(record, boxes)
+        return record._replace(segments=self._segments(record)) if job.has_segments else record
+
+    def _segments(self, record: Record) -> list[str]:
+        masks = [decode_mask(own or "", record.size) for own in (record.ignored, *(own.mask for own in record.things))]
+        return [*map(encode_mask, self._sam.segments(np.logical_or.reduce(masks)))]
 
     def _detect(self, image: ImageArray) -> list[NamedBox]:
         return [NamedBox(own.category, own.box, own.score >= SURE) for own in self._detector(image)]

@@ -10,15 +10,18 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.io import loadmat  # type: ignore[import-untyped]
 
+from gsanet import open_clip
 from gsanet.data.mask_rules import read_mask_annotation
 from gsanet.segment.label_images import nearest_label
 from gsanet.segment.networks.detector import Kind, kind_of
+from gsanet.utils.errors import GsanetError
 from gsanet.utils.masks import distance_to, large_components
 from gsanet.utils.types import ImageArray
-from gsanet.video.images.io import Mask, read_rgb
+from gsanet.video.images.display import orientation_of_image
+from gsanet.video.images.io import Mask, open_image, read_rgb
 from gsanet.video.resize import resize, resize_mask
 from train_networks.labels.records import Record, decode_mask
-from train_networks.labels.sources import DAVIS, DUTS, image_file, is_animal_class, mask_file
+from train_networks.labels.sources import DAVIS, DUTS, FRAMES, PHOTOGRAPHS, image_file, is_animal_class, mask_file
 
 UNLABELLED = 255
 """ID of the pixels that may show things without a label."""
@@ -68,6 +71,19 @@ def with_belongings(things: dict[int, Instance], owners: list[int]) -> list[int]
     return [id for id, thing in things.items() if id in owners or thing.owner in owners]
 
 
+def read_image(file: Path, source: str, name: str) -> ImageArray:
+    """The image or the frame with this *name*, from its *file*. The data sets ignore the orientation in EXIF."""
+    if source == FRAMES:
+        index = int(name.rpartition("#")[2])
+        for frame in open_clip(file).frames_at([index]):
+            return frame.image
+        raise GsanetError(f"{file} has no frame {index}")
+    if source != PHOTOGRAPHS:
+        return read_rgb(file)
+    with open_image(file) as image:
+        return orientation_of_image(image).apply(read_rgb(file))
+
+
 def read_labelled(data: Path, record: Record) -> Photograph:
     """The image of a *record*, in the folder *data*."""
     file, has_mask = image_file(data, record.source, record.name), record.source in (DUTS, DAVIS)
@@ -77,7 +93,8 @@ def read_labelled(data: Path, record: Record) -> Photograph:
         kind = Kind.ANIMAL if label.category == "animal" else kind_of(label.category)
         things[id] = Instance(kind, 0 if label.owner is None else label.owner + 1)
         ids[drawn if label.mask is None else decode_mask(label.mask, record.size)] = id
-    photograph = Photograph(resize(read_rgb(file), record.size), ids, things, record.segments)
+    rgb = resize(read_image(file, record.source, record.name), record.size)
+    photograph = Photograph(rgb, ids, things, record.segments)
     return photograph if drawn is None else with_drawn_outline(photograph, drawn, _default_kind(file, Kind.OTHER))
 
 

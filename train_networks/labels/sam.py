@@ -31,6 +31,9 @@ MIN_ISLAND, MIN_HOLE = 0.005, 0.0005
 GRID = 5
 """Points along each side."""
 
+MAX_SEGMENTS, MAX_SEGMENT_AREA = 10, 0.4
+"""Of the background of an image. The area is relative to the image."""
+
 
 class Sam:
     """SAM 2.1 from a *repository* of the hub, with inputs of this *side*. Call :meth:`set_image` first."""
@@ -67,7 +70,7 @@ class Sam:
         """Masks (H,W) of compact things outside the pixels that are *taken*. They do not overlap."""
         things: list[Mask] = []
         taken = taken.copy()
-        for point in (np.mgrid[:GRID, :GRID].reshape(2, -1).T + 0.5) / GRID:
+        for point in _grid_points():
             if taken[int(point[1] * self._size[0]), int(point[0] * self._size[1])]:
                 continue
             masks = [mask for mask in self.masks_at(point) if taken[mask].mean() < 0.15]
@@ -78,6 +81,16 @@ class Sam:
                 things.append(mask & ~taken)
             taken |= mask
         return things
+
+    def segments(self, taken: Mask) -> list[Mask]:
+        """Masks (H,W) of parts of the background, such as walls. They overlap neither *taken* nor each other."""
+        masks = [mask for point in _grid_points() for mask in self.masks_at(point)]
+        segments: list[Mask] = []
+        for mask in sorted(masks, key=np.count_nonzero, reverse=True):
+            if MIN_AREA < mask.mean() < MAX_SEGMENT_AREA and taken[mask].mean() < 0.1:
+                segments.append(mask & ~taken)
+                taken = taken | mask
+        return segments[:MAX_SEGMENTS]
 
     @torch.inference_mode()
     def masks_at(self, point: np.ndarray) -> list[Mask]:
@@ -96,6 +109,11 @@ class Sam:
 
     def _to_mask(self, logits: torch.Tensor) -> Mask:
         return _without_specks(resize(logits.float().numpy(), self._size) > 0)
+
+
+def _grid_points() -> np.ndarray:
+    """x and y (N,2), from 0 to 1."""
+    return (np.mgrid[:GRID, :GRID].reshape(2, -1).T + 0.5) / GRID
 
 
 def _stability(logits: torch.Tensor) -> torch.Tensor:

@@ -1,6 +1,7 @@
 """The data sets in the layout of their official downloads, and the choice of the images to label."""
 
 import json
+import re
 from collections import defaultdict
 from functools import cache
 from itertools import zip_longest
@@ -14,7 +15,7 @@ from gsanet.utils.errors import GsanetError
 from train_networks.labels.detr import Box, box_area, box_iou
 
 COCO, COCO_TRAIN, COCO_VALIDATION = "coco", "coco-train", "coco-validation"
-DUTS, DAVIS, ROOMS, PHOTOGRAPHS = "duts", "davis", "rooms", "photographs"
+DUTS, DAVIS, ROOMS, PHOTOGRAPHS, FRAMES = "duts", "davis", "rooms", "photographs", "frames"
 """The sources of labelled images."""
 
 FOLDERS = {
@@ -68,15 +69,49 @@ class Job(NamedTuple):
 
     source: str
     name: str
-    """Of its file, without the extension. For :data:`PHOTOGRAPHS`, it is the whole path."""
+    """Of its file, without the extension. :data:`PHOTOGRAPHS` have the whole path, and frames a :func:`frame_name`."""
     boxes: list[NamedBox] | None = None
     """None if the data set has no boxes."""
     subject: str = ""
     """What one of the :data:`PHOTOGRAPHS` shows: see :mod:`train_networks.labels.subjects`."""
+    size: tuple[int, int] | None = None
+    """(H,W) of the labels. None keeps the proportions of the file."""
+    has_segments: bool = False
+    """Whether the background gets labels, too."""
+
+
+def split_name(name: str) -> tuple[str, str]:
+    """The repository and the path of a file with the *name* OWNER/REPOSITORY/PATH."""
+    owner, repository, path = name.split("/", 2)
+    return f"{owner}/{repository}", path
+
+
+def frame_name(video: str, index: int) -> str:
+    """OWNER/REPOSITORY/PATH#INDEX."""
+    return f"{video}#{index}"
+
+
+def file_name(name: str) -> str:
+    """The video of a :func:`frame_name`. Any other *name* stays as it is."""
+    return re.sub(r"#\d+$", "", name)
+
+
+def clip_path(data: Path, repository: str, path: str) -> Path:
+    """The place of a clip of a *repository* on GitHub, in the folder *data*."""
+    return data / "real_clips" / repository.partition("/")[2] / path
+
+
+def clip_file(data: Path, repository: str, path: str) -> Path:
+    """Like :func:`clip_path`. Raises a GsanetError if *data* lacks the clip."""
+    if not (file := clip_path(data, repository, path)).is_file():
+        raise GsanetError(f"there is no {file} of {repository}: train_networks/README.md lists the data sets")
+    return file
 
 
 def image_file(data: Path, source: str, name: str) -> Path:
     """The image of a *source* with this *name* and any extension. Raises a GsanetError if *data* lacks it."""
+    if source == FRAMES:
+        return clip_file(data, *split_name(file_name(name)))
     folder = data / FOLDERS[source]
     file = folder / name if source == PHOTOGRAPHS else _files_by_name(folder).get(name)
     if file is None or not file.is_file():

@@ -23,7 +23,7 @@ from train_networks.clips.shots import draw_clip
 from train_networks.clips.style import Style
 from train_networks.labels.photographs import Instance, Photograph, read_labelled, with_belongings
 from train_networks.labels.records import Label, Record
-from train_networks.labels.sources import COCO_VALIDATION, RIDDEN
+from train_networks.labels.sources import RIDDEN
 from train_networks.pairs.action import draw_action
 from train_networks.pool import Pool
 from train_networks.training_data import TrainingData
@@ -87,7 +87,7 @@ def subject_ids(clip: Clip) -> list[int]:
 def group_subjects(data: Path, records: Sequence[Record]) -> list[tuple[float, list[Reader]]]:
     """The groups of :data:`SHARES`, with a reader for each large object. Only that object is prominent."""
     groups: dict[str, list[Reader]] = {}
-    for record in (record for record in records if record.source != COCO_VALIDATION):
+    for record in records:
         photograph = read_labelled(data, record)
         for id, label in enumerate(record.things, 1):
             if photograph.things[id].prominent != 0 and np.mean(photograph.ids == id) > MIN_SUBJECT:
