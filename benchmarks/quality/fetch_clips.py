@@ -11,6 +11,7 @@ import csv
 import hashlib
 import io
 import os
+import re
 import subprocess
 import sys
 from collections import defaultdict
@@ -112,7 +113,11 @@ def download_file(repository: str, commit: str, path: str) -> bytes:
 def download_files(repository: str, commit: str, paths: Sequence[str]) -> Iterator[tuple[str, bytes]]:
     """Each of the *paths* of a *repository*, with its content. One request downloads them all."""
     with _partial_clone(repository, commit) as clone:
-        blobs = _git(clone, repository, "rev-parse", *(f"{commit}:{path}" for path in paths)).decode().split()
+        listing = _git(clone, repository, "ls-tree", "-r", "-z", commit).decode(errors="replace")
+        by_path = {path: blob for blob, path in re.findall(r"blob (\w+)\t([^\0]+)", listing)}
+        if missing := [path for path in paths if path not in by_path]:
+            raise GsanetError(f"{repository} has no file {missing[0]} at the commit {commit}")
+        blobs = [by_path[path] for path in paths]
         options = ("--quiet", "--filter=blob:none", "--no-tags", "--no-write-fetch-head")
         _git(clone, repository, "-c", "fetch.negotiationAlgorithm=noop", "fetch", *options, "origin", *blobs)
         for path, blob in zip(paths, blobs, strict=True):

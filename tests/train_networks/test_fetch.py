@@ -71,3 +71,10 @@ def test_each_failure_is_named_and_the_other_files_arrive(server, tmp_path):
     with pytest.raises(SystemExit, match=r"^error: cannot download from .*owner/name .*\nerror: .*val2017/7\.jpg.*$"):
         fetch.main()
     assert sorted(contents(tmp_path / "DATA").values()) == ["mask", "rgb"]
+
+
+@pytest.mark.usefixtures("server")
+def test_a_file_that_its_commit_lacks_is_named(add_credit):
+    fetch.read_credits().append(add_credit("owner/name/later.jpg"))
+    with pytest.raises(SystemExit, match=r"owner/name has no file later\.jpg at the commit"):
+        fetch.main()
