@@ -1,6 +1,6 @@
 """Slot generator and guided slot attention of one stream (docs/method.md, sections 3 and 5)."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import torch
 from torch import Tensor, nn
@@ -31,7 +31,11 @@ class SlotState:
     """The initial slots, and those after each iteration, (B,S,C) each."""
 
     def float(self) -> SlotState:
-        return replace(self, **{name: value.float() for name, value in vars(self).items() if isinstance(value, Tensor)})
+        coarse, pixels = (None if t is None else t.float() for t in (self.coarse, self.pixels))
+        guided, aggregated, refined, similarity = (
+            t.float() for t in (self.guided, self.aggregated, self.refined, self.similarity)
+        )
+        return SlotState(coarse, guided, aggregated, refined, similarity, pixels, tuple(t.float() for t in self.steps))
 
     @property
     def fine(self) -> Tensor:
