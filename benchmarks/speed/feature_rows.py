@@ -41,7 +41,7 @@ EXAMPLES: dict[str, dict[str, Any]] = {
 
 BARS = {
     "segment -o a.webm --hint X,Y": 1.2,
-    "correct": 0.9,
+    "correct": 0.7,
     "render -o a.webm": 0.5,
     "render -o a.mov": 0.5,
     "render -o a.mp4 --aspect 9:16 --background blur": 0.7,
