@@ -1,4 +1,4 @@
-"""Writes the credits of the files that the model ``free`` has learned from. They ship beside its weights.
+"""Writes the credits of the files in the training data of ``free``. They ship beside its weights.
 
 python -m train_networks.labels.credits
 """
@@ -16,7 +16,7 @@ CREDITS_PAGE = packaged_model("free").folder / "CREDITS.md"
 _HEADER = """\
 # Credits of the model `free`
 
-The model has learned from these photographs and videos. The package contains none of them.
+These photographs and videos are the training data of the model. The package contains none of them.
 The texts of CC BY and CC0 are at <https://creativecommons.org/licenses/>.
 """
 
