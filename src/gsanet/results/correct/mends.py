@@ -29,8 +29,8 @@ from gsanet.video.frame_range import FrameRange
 from gsanet.video.images.io import Mask
 from gsanet.video.resize import limited_size, resize_mask
 
-_SIDE = 640
-"""Maximum long side of the frames for the flow."""
+_SIDE = 320
+"""Maximum long side of the frames for the flow. Twice as much carries mends no better."""
 
 _ROUND_TRIP = 1.5
 """Pixels by which the flow to the previous frame and back may miss its start."""
