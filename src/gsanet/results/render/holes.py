@@ -55,7 +55,7 @@ class _Track:
     frames: int = 0
 
 
-class _Visible(NamedTuple):
+class _CurrentHole(NamedTuple):
     """A hole of the latest frame."""
 
     track: _Track
@@ -69,7 +69,7 @@ class HoleFinder:
     def __init__(self, size: float, fps: float) -> None:
         self._size, self._fps = size, fps
         self._found: list[tuple[int, _Track, NDArray[np.float32]]] = []
-        self._visible: list[_Visible] = []
+        self._visible: list[_CurrentHole] = []
         self._silhouette: NDArray[np.bool_] | None = None
         self._next: tuple[int, int] | None = None
 
@@ -82,7 +82,7 @@ class HoleFinder:
             center = pixels.mean(0).tolist()
             track = self._track_near(center, len(pixels), reach) or _Track(_is_outside(pixels, self._silhouette))
             track.size, track.frames = max(track.size, size), track.frames + 1
-            visible.append(_Visible(track, pixels, center))
+            visible.append(_CurrentHole(track, pixels, center))
             if track.size <= self._size:
                 self._found.append((index, track, _polygon_around(pixels, mask, reach)))
         for hole in self._visible:

@@ -43,7 +43,7 @@ _SMALL_SIGMA = 3
 """The wrap is blurred at a size at which its standard deviation has this many pixels."""
 
 
-class _Match(NamedTuple):
+class _Adjustment(NamedTuple):
     """How far one property of the subject follows the background."""
 
     share: float
@@ -55,10 +55,10 @@ class _Match(NamedTuple):
         return min(max(((background + 1e-3) / (subject + 1e-3)) ** self.share, self.lowest), self.highest)
 
 
-_EXPOSURE, _CONTRAST = _Match(0.5, 0.78, 1.25), _Match(0.35, 0.96, 1.2)
-_WARMTH = _Match(0.5, 0.9, 1.18)
+_EXPOSURE, _CONTRAST = _Adjustment(0.5, 0.78, 1.25), _Adjustment(0.35, 0.96, 1.2)
+_WARMTH = _Adjustment(0.5, 0.9, 1.18)
 """Of red to blue."""
-_TINT = _Match(0.25, 0.98, 1.02)
+_TINT = _Adjustment(0.25, 0.98, 1.02)
 """Of green to both. Daylight and lamps differ little in it, and skin shows it at once."""
 
 
@@ -72,7 +72,7 @@ class Grade(NamedTuple):
 
 
 @dataclass
-class _Light:
+class _LightStatistics:
     """Sums over the measured frames of one shot."""
 
     histogram: NDArray[np.intp] = field(default_factory=lambda: np.zeros(256, np.intp))
@@ -103,7 +103,7 @@ class LightMeter:
 
     def __init__(self, background: Background, *, inverted: bool) -> None:
         self._background, self._inverted = background, inverted
-        self._shots: list[tuple[int, _Light, _Light]] = []
+        self._shots: list[tuple[int, _LightStatistics, _LightStatistics]] = []
         self._shot, self._due = -1, 0.0
 
     @classmethod
@@ -126,7 +126,7 @@ class LightMeter:
         if not self.needs(result.time, result.shot):
             return
         if result.shot != self._shot:
-            self._shots.append((result.index, _Light(), _Light()))
+            self._shots.append((result.index, _LightStatistics(), _LightStatistics()))
         self._shot, self._due = result.shot, result.time + _INTERVAL - 1e-3
         _, subject, scene = self._shots[-1]
         mask = resize(result.low_res_probability, _SIZE) > result.threshold
@@ -138,7 +138,7 @@ class LightMeter:
         return [Grade(start, _fit_curves(subject, scene)) for start, subject, scene in self._shots]
 
 
-def _fit_curves(subject: _Light, scene: _Light) -> NDArray[np.float64]:
+def _fit_curves(subject: _LightStatistics, scene: _LightStatistics) -> NDArray[np.float64]:
     if not subject.histogram.any():
         return np.tile(_KNOTS[:, None], 3)
     (low, middle, high), (scene_low, scene_middle, scene_high) = subject.levels, scene.levels
@@ -146,7 +146,7 @@ def _fit_curves(subject: _Light, scene: _Light) -> NDArray[np.float64]:
     exposure = _EXPOSURE.factor(middle + 2 * high, scene_middle + 2 * scene_high)
     is_plain = scene_high - scene_low < _PLAIN
     contrast = 1 if is_plain else _CONTRAST.factor(exposure * (high - low), scene_high - scene_low)
-    warmth, tint = map(_Match.factor, (_WARMTH, _TINT), subject.balance, scene.balance, strict=True)
+    warmth, tint = map(_Adjustment.factor, (_WARMTH, _TINT), subject.balance, scene.balance, strict=True)
     pivot = min(max(middle, 0.2), 0.8)
     darker, lighter = pivot * (_KNOTS / pivot) ** contrast, 1 - (1 - pivot) * ((1 - _KNOTS) / (1 - pivot)) ** contrast
     values = np.where(pivot > _KNOTS, darker, lighter)[:, None]
