@@ -2,10 +2,14 @@
 
 import cv2
 import numpy as np
+from hypothesis import given
+from hypothesis import strategies as st
 
 from gsanet import open_clip
-from gsanet.results.correct.changes import ClickedChanges
+from gsanet.results.correct.changes import ClickedChanges, clear_differences
 from gsanet.results.correct.mends import CorrectedFrame, Mends
+from gsanet.segment.settings import SETTINGS
+from gsanet.utils.masks import distance_to, wide_parts
 
 
 def squares(*places):
@@ -40,3 +44,22 @@ def test_whole_objects_may_return_anywhere():
     assert not np.any(changes.regions(squares((0, 1)), squares((0, 1))))
     gained, lost = changes.regions(squares((0, 1), (300, 2)), squares((0, 1), (360, 3)))
     assert gained[30, 370] and lost[30, 310]
+
+
+def test_a_speck_beside_an_erased_part_is_not_followed():
+    before, after = squares((0, 1), (20, 1), (200, 1)), squares((0, 1), (200, 1))
+    after[19, 210] = 1
+    wider = after.copy()
+    wider[19, 200:220] = 1
+    gained, lost = ClickedChanges.between(before, after).regions(squares((0, 1), (20, 1), (200, 1)), wider)
+    assert lost[30, 30] and not gained.any()
+
+
+@given(st.integers(0, 2**32 - 1))
+def test_clear_differences_are_wide_or_far_from_the_other_mask(seed):
+    noise = np.random.default_rng(seed).random((2, 6, 40))
+    old = (cv2.resize(noise[0], (400, 60)) > 0.6).astype(np.uint16)
+    new = old.copy()
+    new[10:50, 100:160] = cv2.resize(noise[1], (60, 40)) > 0.6
+    is_far = ((new > 0) & (distance_to(old > 0) > 2)) | ((old > 0) & (distance_to(new > 0) > 2))
+    assert np.array_equal(clear_differences(old, new), is_far | wide_parts(old != new, SETTINGS.coarse_rim))

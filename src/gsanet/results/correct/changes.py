@@ -65,9 +65,12 @@ class _Change:
         large = [label for label in (-areas).argsort(kind="stable").tolist() if label and areas[label] >= min_area]
         if not large:
             return 0
-        distance = distance_to(self.place)
-        gap, _, label = min((distance[labels == label].min(), rank, label) for rank, label in enumerate(large))
-        return int(label) if self.id or gap < SETTINGS.jump * labels.shape[1] else 0
+        reach = sum(labels.shape) if self.id else SETTINGS.jump * labels.shape[1]
+        if not (box := bounding_box(self.place, ceil(reach) + 1)):
+            return 0
+        distance, near = distance_to(self.place[box]), labels[box]
+        gaps = [distance[near == label].min(initial=reach) for label in large]
+        return int(large[np.argmin(gaps)]) if min(gaps) < np.float32(reach) else 0
 
 
 class _Differences:
@@ -108,10 +111,12 @@ class ClickedChanges:
         old_ids, new_ids = {*visible_ids(before)}, {*visible_ids(after)}
         added = [*(new_ids - old_ids)]
         changes = [_Change(True, id, int((after == id).sum()), after == id) for id in added]
+        speck = (SETTINGS.rim * before.shape[1]) ** 2  # it would take all differences along the outline
         for adds in (True, False):
             parts = _difference(before, after, adds=adds) & ~np.isin(after, added)
             for part in large_components(parts, SETTINGS.changed_part):
-                changes.append(_Change(adds, 0, int(part.sum()), part))
+                if (area := int(part.sum())) > speck:
+                    changes.append(_Change(adds, 0, area, part))
         moved = wide_parts((before != after) & (before > 0) & (after > 0), SETTINGS.rim)
         return cls(changes, [*(old_ids - new_ids)], np.union1d(before[moved], after[moved]).tolist())
 
@@ -153,8 +158,11 @@ class ClickedChanges:
 def clear_differences(old: Ids, new: Ids) -> Mask:
     """The wide differences of two label images (h,w), and thin ones beyond the rim of an object, such as a cane."""
     rim = max(2, round(SETTINGS.rim * old.shape[1]))
-    is_far = ((new > 0) & (distance_to(old > 0) > rim)) | ((old > 0) & (distance_to(new > 0) > rim))
-    return wide_parts(old != new, SETTINGS.coarse_rim) | is_far
+    differences = wide_parts(old != new, SETTINGS.coarse_rim)
+    if box := bounding_box((old > 0) != (new > 0), rim + 1):
+        before, after = old[box] > 0, new[box] > 0
+        differences[box] |= (after & (distance_to(before) > rim)) | (before & (distance_to(after) > rim))
+    return differences
 
 
 def _near(region: Mask, reach: float) -> Mask:

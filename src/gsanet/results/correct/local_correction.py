@@ -130,6 +130,8 @@ def without_leftovers(probability: ProbMap, before: Mask, painted: Mask | None =
     """
     mask, cleaned = object_mask(probability), remove_specks(probability, THRESHOLD)
     changed, flaws = mask != before, object_mask(cleaned) != mask
+    if not flaws.any():
+        return probability
     wanted = overlapping_components(flaws, changed if painted is None else changed | painted)
     return np.where(overlapping_components(flaws & ~wanted, dilated(changed, 1)), cleaned, probability)
 
