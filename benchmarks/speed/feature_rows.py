@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from benchmarks.speed.processes import GSANET, ROOT, measure
-from gsanet import sample_clip
+from gsanet import open_clip, sample_clip
 from gsanet.results.render.edits import Edits
 from gsanet.results.store.folder_writer import KINDS, VIDEOS
 from gsanet.results.store.stored_masks import FROM_NETWORK, find_masks, read_stored_mask
@@ -144,7 +144,22 @@ class Inputs:
         if row.command != "correct":
             return self.clip if row.command == "segment" else self.folder / "results"
         results = shutil.copytree(self.folder / "results", scratch / "results")
-        files = [*find_masks(results).values()]
-        mask = read_stored_mask(file := files[len(files) // 2])
-        write_mask(file, mask & (mask.cumsum().reshape(mask.shape) <= mask.sum() // 2))
+        _, file, middle_row = _middle_mask(results)
+        mask = read_stored_mask(file).copy()
+        mask[middle_row:] = False
+        write_mask(file, mask)
         return results
+
+    def erasing_stroke(self) -> dict[str, Any]:
+        """The options with which the app makes the correction of :meth:`source`."""
+        clip, (index, _, middle_row) = open_clip(self.clip), _middle_mask(self.folder / "results")
+        y = (middle_row + clip.height) / 2
+        stroke = {"points": [[0, y], [clip.width - 1, y]], "width": clip.height - middle_row, "keep": False}
+        return {"time": float(index / clip.fps), "strokes": [stroke]}
+
+
+def _middle_mask(results: Path) -> tuple[int, Path, int]:
+    """Index and file of the middle mask of some *results*, and the row that halves its area."""
+    files = [*find_masks(results).values()]
+    index = len(files) // 2
+    return index, files[index], int(np.median(np.nonzero(read_stored_mask(files[index]))[0]))

@@ -1,4 +1,4 @@
-"""Runs a row of features.py through the command, through Python, or as a download of the app."""
+"""Runs a row of features.py through the command, through Python, or as a job of the app."""
 
 import json
 import time
@@ -106,7 +106,7 @@ def _encoder_times() -> Iterator[list[float]]:
 
 @contextmanager
 def app(inputs: Inputs) -> Iterator[Run]:
-    """Each job is a download from one server, which has segmented the clip. It needs the extra ``test``."""
+    """Each job is a correction or a download of one server, which has segmented the clip. It needs the extra ``test``."""
     import httpx
 
     def finish(route: str, **form: Any) -> str:
@@ -117,7 +117,16 @@ def app(inputs: Inputs) -> Iterator[Run]:
         assert job["state"] == "done", job
         return f"/v1/jobs/{job['id']}"
 
+    def correct() -> CpuTime:
+        started = cpu_seconds_of(server)
+        job = finish(f"{preview}/corrections", files={"options": (None, json.dumps(inputs.erasing_stroke()))})
+        seconds = cpu_seconds_of(server) - started
+        client.delete(job).raise_for_status()
+        return CpuTime(seconds)
+
     def run(row: Row, scratch: Path) -> CpuTime | None:
+        if row.command == "correct":
+            return correct()
         options = inputs.options(row)
         format = options.pop("save", "prores" if row.suffix == ".mov" else row.suffix[1:])
         if format == "overlay":  # the app shows it as a tint
