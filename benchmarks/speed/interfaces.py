@@ -106,7 +106,7 @@ def _encoder_times() -> Iterator[list[float]]:
 
 @contextmanager
 def app(inputs: Inputs) -> Iterator[Run]:
-    """Each job is a correction or a download of one server, which has segmented the clip. It needs the extra ``test``."""
+    """Each job is a correction or a download of a clip that one server has segmented. It needs the extra ``test``."""
     import httpx
 
     def finish(route: str, **form: Any) -> str:

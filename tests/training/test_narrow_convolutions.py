@@ -1,0 +1,22 @@
+"""Strided 1x1 convolutions with few channels, whose gradient crashes oneDNN."""
+
+from copy import deepcopy
+
+import pytest
+import torch
+from torch import nn
+
+from gsanet.training.narrow_convolutions import protect_narrow_convolutions
+
+
+@pytest.mark.parametrize(("channels", "side"), [(3, 64), (4, 8), (7, 9)])
+def test_values_and_gradients_equal_those_of_the_strided_layer(channels, side):
+    torch.manual_seed(0)
+    strided, x = nn.Conv2d(channels, 8, 1, stride=2), torch.randn(2, channels, side, side)
+    protected = deepcopy(strided).to(memory_format=torch.channels_last)
+    protect_narrow_convolutions(protected)
+    expected, found = strided(x), protected(x.contiguous(memory_format=torch.channels_last))
+    expected.square().mean().backward()
+    found.square().mean().backward()
+    torch.testing.assert_close(found, expected)
+    torch.testing.assert_close(protected.weight.grad, strided.weight.grad)
