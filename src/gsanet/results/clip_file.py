@@ -235,8 +235,7 @@ def _remove_from_frames(
     analyzer = Analyzer(clip, edits)
     for frame in frames:
         analyzer.add(frame)
-    crop, holes, _ = analyzer.analysis()
-    renderer = Renderer(clip, edits, crop=crop, holes=holes)
+    renderer = Renderer(clip, edits, analysis=analyzer.analysis())
     cutouts = np.stack([renderer(frame).cutout for frame in frames])
     _report_warnings(clip, on_warning)
     return cutouts

@@ -5,6 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from gsanet import open_clip
+from gsanet.results.render.analysis import Analysis
 from gsanet.results.render.background import open_background
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.framing import box_at, choose_crop, following_crops
@@ -67,19 +68,22 @@ def test_each_shot_is_framed_as_if_it_were_alone():
     alone = [box for shot in shots for box in choose_crop(shot, [0, 0], gray_clip(2), UPRIGHT)]
     crops = choose_crop([boxes for shot in shots for boxes in shot], [0, 0, 1, 1, 2, 2], clip := gray_clip(6), UPRIGHT)
     assert crops == alone
-    assert {frame.cutout.shape for frame in rendered(clip, Renderer(clip, UPRIGHT, crop=crops))} == {(384, 216, 4)}
+    assert {frame.cutout.shape for frame in rendered(clip, Renderer(clip, UPRIGHT, analysis=Analysis(crops)))} == {
+        (384, 216, 4)
+    }
 
 
 def test_black_bars_stay_out_of_a_new_aspect(tmp_path):
     clip = gray_clip(1, bar=26)
     assert choose_crop([[(140, 60, 40, 94)]], [0], clip, UPRIGHT) == [(124, 26, 72, 128)]
     wide = choose_crop([[(60, 60, 200, 94)]], [0], clip, UPRIGHT)
-    (frame,) = rendered(clip, Renderer(clip, UPRIGHT, open_background("blur"), wide))
+    (frame,) = rendered(clip, Renderer(clip, UPRIGHT, open_background("blur"), Analysis(wide)))
     assert frame.for_file("composite", OutputFile(tmp_path / "a.png", clip)).min() > 140
 
 
 def test_an_outline_is_closed_where_the_subject_touches_the_frame():
     clip, edits = gray_clip(1), Edits(crop=True, outline="white", outline_width=10)
-    (frame,) = rendered(clip, Renderer(clip, edits, crop=choose_crop([[(0, 0, 320, 180)]], [0], clip, edits)))
+    analysis = Analysis(choose_crop([[(0, 0, 320, 180)]], [0], clip, edits))
+    (frame,) = rendered(clip, Renderer(clip, edits, analysis=analysis))
     for line in (frame.cutout[100], frame.cutout[:, 100]):
         assert (line == 255).all(1).sum() == 20 and not line[[0, -1], 3].any()

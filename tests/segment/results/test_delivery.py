@@ -11,6 +11,7 @@ from PIL import Image
 from video_pixels import rgba
 
 from gsanet import GsanetError, open_clip, remove, render, segment_to_file, segment_to_folder
+from gsanet.results.render.analysis import Analysis
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.effects import draw_shadow
 from gsanet.results.render.framing import box_at, centered_crops, choose_crop, cut
@@ -38,7 +39,7 @@ def rendered(box, pixel_aspect=1, **edits):
     clip.pixel_aspect, mask = Fraction(pixel_aspect), np.zeros((180, 320), np.float32)
     mask[box[1] : box[1] + box[3], box[0] : box[0] + box[2]] = 1
     result = result_from_masks(next(iter(clip)), mask).copy_with(backdrop_choice="none")
-    return Renderer(clip, chosen, crop=choose_crop([[box]], [0], clip, chosen))(result), clip
+    return Renderer(clip, chosen, analysis=Analysis(choose_crop([[box]], [0], clip, chosen)))(result), clip
 
 
 @pytest.fixture
@@ -151,7 +152,7 @@ def test_the_margin_lies_around_the_outline():
 
 def test_a_result_beyond_the_limit_for_frames_is_refused():
     with pytest.raises(GsanetError, match=r"268 megapixels: give a --resolution"):
-        Renderer(open_clip(np.zeros((1, 8, 8, 3), np.uint8)), crop=(0, 0, 20000, 20000))
+        Renderer(open_clip(np.zeros((1, 8, 8, 3), np.uint8)), analysis=Analysis((0, 0, 20000, 20000)))
 
 
 @pytest.mark.parametrize("box", [(40, 20, 120, 80), (-60, -20, 120, 80), (500, 300, 120, 80)])

@@ -9,6 +9,7 @@ import pytest
 
 from fake_networks import FakeMatting
 from gsanet import open_clip, sample_clip, segment_to_file
+from gsanet.results.render.analysis import Analysis
 from gsanet.results.render.background import open_background
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.renderer import Renderer
@@ -40,12 +41,13 @@ def disc(x=300, y=160):
     return cv2.blur(cv2.circle(np.zeros((180, 320), np.float32), (x, y), 50, 1, -1), (3, 3))
 
 
-def render(clip, name, content, probability, background=None, **fields):
+def render(clip, name, content, probability, background=None, crop=None, **fields):
     """What the file gets, and the same through RGB."""
     first, second = (result_from_masks(next(iter(clip)), probability).copy_with(matting=LITE.matting) for _ in "12")
     second.image = second.image  # without its planes
     file = OutputFile(clip.path.with_name(name), clip)
-    return [Renderer(clip, background=background, **fields)(own).for_file(content, file) for own in (first, second)]
+    fields |= {"background": background, "analysis": Analysis(crop)}
+    return [Renderer(clip, **fields)(own).for_file(content, file) for own in (first, second)]
 
 
 def test_a_frame_keeps_its_planes_until_its_image_is_read(clip):

@@ -101,7 +101,7 @@ class DownloadWriter:
             views, export, (clip.height, clip.width), float(clip.pixel_aspect), float(clip.fps), Path()
         )
         size, start = rendered_size(crops, export, float(clip.pixel_aspect)), 0.0
-        _, holes, grades = self._analyze(export, progress)
+        analysis = self._analyze(export, progress)._replace(crop=crops)
         max_bytes, social_side = (export.max_megabytes or inf) * 1e6, float(_MIN_SIDE)
         if export.social:
             start, end = views[0].time, views[-1].time + clip.last_duration
@@ -129,9 +129,7 @@ class DownloadWriter:
             behind = open_behind(export, pixel_aspect, clip.add_note)
             source = SourceColors.of(clip) if export.format == "prores" else None
             scaled = limited_size(size, int(long_side))
-            renderer = Renderer(
-                clip, export, background, crops, scaled, export.tint, behind, source=source, holes=holes, grades=grades
-            )
+            renderer = Renderer(clip, export, background, analysis, scaled, export.tint, behind, source=source)
             with open_file(long_side) as file:
                 results = self._results(export, progress)
                 write_targets(results, clip, [Target(file, None, renderer)], "composite", None, start=start)

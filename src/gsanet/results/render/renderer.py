@@ -13,14 +13,15 @@ import numpy as np
 from av.video.reformatter import VideoReformatter
 from numpy.typing import NDArray
 
+from gsanet.results.render.analysis import NO_ANALYSIS, Analysis
 from gsanet.results.render.background import Background
 from gsanet.results.render.behind import BehindLayer
 from gsanet.results.render.edits import DEFAULT_BLUR, HIDING_BLUR, NO_EDITS, Edits
 from gsanet.results.render.effects import draw_outline, draw_shadow, edit_matte, hardened, tinted, with_alpha
 from gsanet.results.render.frame_background import FrameBackground
-from gsanet.results.render.framing import Crop, box_at, crop_size, cut, cut_layer, placed
+from gsanet.results.render.framing import box_at, crop_size, cut, cut_layer, placed
 from gsanet.results.render.ground_truth import Truth
-from gsanet.results.render.holes import Holes, close_holes, with_closed_holes
+from gsanet.results.render.holes import close_holes, with_closed_holes
 from gsanet.results.render.light import Grade, relit
 from gsanet.results.render.panel import panel
 from gsanet.segment.matting.alpha import AnyRegion, matte
@@ -46,7 +47,7 @@ class Renderer:
     edits: Edits = NO_EDITS
     background: Background | None = None
     """Of the composite; transparent if None."""
-    crop: Crop | None = None
+    analysis: Analysis = NO_ANALYSIS
     size: tuple[int, int] | None = None
     """(h,w) to which the crop is scaled. If None, the resolution of the edits, or else the size of the largest box."""
     tint: str | None = None
@@ -58,10 +59,6 @@ class Renderer:
     """Gives ProRes more than 8 bits."""
     reuses_tiles: bool = True
     """Whether alpha may depend on earlier frames of the shot, which is faster."""
-    holes: Holes = field(default_factory=dict)
-    """To fill."""
-    grades: Sequence[Grade] = ()
-    """Of the subject in the composite."""
     _tiles: dict[int, TileCache] = field(default_factory=dict, init=False)
     _converter: VideoReformatter = field(default_factory=VideoReformatter, init=False)
     _converted: tuple[ImageArray, YuvImage] | None = field(default=None, init=False)
@@ -69,9 +66,10 @@ class Renderer:
     def __post_init__(self) -> None:
         if self.edits.invert and self.edits.blur is None and self.background == FrameBackground(DEFAULT_BLUR):
             self.background = FrameBackground(HIDING_BLUR)
-        if self.crop is None and self.edits.changes_place:
-            self.crop = (0, 0, self.clip.width, self.clip.height)
-        self.size = self.size or (crop_size(self.crop, self.edits) if self.crop else None)
+        if self.analysis.crop is None and self.edits.changes_place:
+            self.analysis = self.analysis._replace(crop=(0, 0, self.clip.width, self.clip.height))
+        if self.size is None and self.analysis.crop:
+            self.size = crop_size(self.analysis.crop, self.edits)
 
     def __call__(self, result: FrameResult) -> RenderedFrame:
         """The images of the next frame."""
@@ -100,8 +98,8 @@ class RenderedFrame:
     def __init__(self, renderer: Renderer, result: FrameResult, tiles: TileCache | None) -> None:
         self.result, self._renderer, self._edits, self._tiles = result, renderer, renderer.edits, tiles
         self._unconverted = result.copy_with()  # reading the image of a result drops its planes
-        self._holes = renderer.holes.get(result.index, ())
-        self._unplaced = box_at(renderer.crop, result.index)
+        crop, holes, self._grades = renderer.analysis
+        self._holes, self._unplaced = holes.get(result.index, ()), box_at(crop, result.index)
         self._box = placed(self._unplaced, self._edits) if self._unplaced else None
         height, width = renderer.clip.height, renderer.clip.width
         if self._box == (0, 0, width, height) and renderer.size == (height, width):
@@ -115,7 +113,7 @@ class RenderedFrame:
         if self._edits.shadow and file.path.suffix.lower() == ".gif" and renderer.background is None:
             renderer.clip.add_warning(GIF_LACKS_SHADOW)
         in_planes = isinstance(pixels, YuvImage) and file.takes(pixels, renderer.size) and not renderer.behind
-        if content == "composite" and renderer.grades:
+        if content == "composite" and self._grades:
             whole_alpha, layer = self._composite_layer
         else:
             whole_alpha, layer = self._layer_of(pixels) if in_planes else self._rgb_layer
@@ -181,7 +179,7 @@ class RenderedFrame:
 
     @property
     def _composite_layer(self) -> tuple[ImageArray, Layer]:
-        return self._layer_of(self.result.image, self._renderer.grades) if self._renderer.grades else self._rgb_layer
+        return self._layer_of(self.result.image, self._grades) if self._grades else self._rgb_layer
 
     def _layer_of(self, image: Pixels, grades: Sequence[Grade] = ()) -> tuple[ImageArray, Layer]:
         """The edited alpha of the whole frame, and the finished subject in the kind of its *image*."""

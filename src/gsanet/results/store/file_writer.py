@@ -131,7 +131,7 @@ class FileWriter:
                 )
             targets, source = [], SourceColors.of(clip) if Path(name).suffix.lower() == ".mov" else None
             pixel_aspect = edits.pixel_aspect(clip.pixel_aspect)
-            for id, (crop, holes, grades) in analyses.items():
+            for id, analysis in analyses.items():
                 make_folder(name.path(id).parent)
                 output = OutputFile(
                     name.path(id),
@@ -143,9 +143,7 @@ class FileWriter:
                 )
                 background = open_background(self.background, pixel_aspect, edits.blur, clip.add_note)
                 behind = open_behind(edits, pixel_aspect, clip.add_note)
-                renderer = Renderer(
-                    clip, edits, background, crop, behind=behind, source=source, holes=holes, grades=grades
-                )
+                renderer = Renderer(clip, edits, background, analysis, behind=behind, source=source)
                 targets.append(Target(stack.enter_context(output), id, renderer))
             write_targets(results, clip, targets, self.content, progress, segmenter)
         written = [target.output.path for target in targets]
