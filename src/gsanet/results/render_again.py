@@ -65,7 +65,7 @@ def render(
         save: the contents of a file, or the outputs of a folder. A folder has those of the results if None.
         background: of a ``composite``. In a folder, that of the results if None.
         at: a time of the clip, in seconds or as ``1:02.5``. The image *out* shows the first frame from then on, with
-            the crop and the light of a video with the same edits.
+            the crop, the light and the background of a video with the same edits.
         clip: where the clip is now; None if it has not moved. With an *out*, also the same footage in another size.
         matting: as for :class:`gsanet.Segmenter`; that of the results if None. If their file is missing or has
             changed, no network is used, with a warning.
@@ -104,7 +104,10 @@ def render(
                 written = writer.write(lambda images: stored.read(stored.clip), provenance, progress)
             else:
                 analyses = _analyses_of_video(stored, frame, chosen, writer, progress)
-                written = writer.write(lambda images: stored.read([frame]), provenance, None, analyses=analyses)
+                (first,) = stored.clip.frames_at([0])
+                written = writer.write(
+                    lambda images: stored.read([frame]), provenance, None, analyses=analyses, loop_start=first.time
+                )
     elif ID in str(out):
         raise GsanetError(f"{ID} needs a file as --out, such as 'person{ID}.mov', and {out} is not one")
     else:

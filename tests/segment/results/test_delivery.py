@@ -206,6 +206,15 @@ def test_one_frame_is_that_of_the_video(folder, tmp_path, edits, monkeypatch):
     assert indices == [2] and np.abs(image[..., 3] - video[2, ..., 3]).mean() < 1
 
 
+@pytest.mark.parametrize("option", ["background", "behind"])
+def test_one_frame_shows_a_video_behind_the_subject_at_its_time(folder, tmp_path, option):
+    with VideoWriter(ramp := tmp_path / "ramp.mp4", Fraction(12)) as writer:
+        for level in (0, 80, 160, 240):
+            writer.write(np.full((64, 96, 3), level, np.uint8))
+    image = np.asarray(Image.open(render(folder, tmp_path / "a.png", at=2 / 12, **{option: ramp})), int)
+    assert abs(image[0, 0, 0] - 160) < 5
+
+
 def test_one_frame_has_its_corrected_mask(folder, tmp_path):
     mask = np.zeros((64, 96), np.uint8)
     mask[10:30, 10:30] = 255

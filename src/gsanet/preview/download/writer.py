@@ -123,10 +123,9 @@ class DownloadWriter:
         def write(long_side: float) -> int:
             text = self._request.background or export.background
             pixel_aspect = Fraction(1) if export.social else export.pixel_aspect(clip.pixel_aspect)
-            background = open_background(
-                text, pixel_aspect, export.blur, clip.add_note, None if export.at is None else views[0].time
-            )
-            behind = open_behind(export, pixel_aspect, clip.add_note)
+            loop_start = None if export.at is None else views[0].time
+            background = open_background(text, pixel_aspect, export.blur, clip.add_note, loop_start)
+            behind = open_behind(export, pixel_aspect, clip.add_note, loop_start)
             source = SourceColors.of(clip) if export.format == "prores" else None
             scaled = limited_size(size, int(long_side))
             renderer = Renderer(clip, export, background, analysis, scaled, export.tint, behind, source=source)

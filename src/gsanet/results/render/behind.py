@@ -37,7 +37,9 @@ class BehindLayer:
         return cut_layer(Layer(colors, alpha), box, (height, width))
 
 
-def open_behind(edits: Edits, pixel_aspect: Fraction = Fraction(1), note: Note = ignore_note) -> BehindLayer | None:
+def open_behind(
+    edits: Edits, pixel_aspect: Fraction = Fraction(1), note: Note = ignore_note, start: float | None = None
+) -> BehindLayer | None:
     """Opens the file ``behind`` of the *edits*, if they have one. Other arguments as for :class:`LoopedClip`.
 
     Raises:
@@ -46,7 +48,7 @@ def open_behind(edits: Edits, pixel_aspect: Fraction = Fraction(1), note: Note =
     if edits.behind is None:
         return None
     try:
-        clip = LoopedClip(edits.behind, pixel_aspect, note)
+        clip = LoopedClip(edits.behind, pixel_aspect, note, start)
     except GsanetError as error:
         raise GsanetError(f"behind needs an image or a video with transparency: {error}") from None
     if clip.frame.alpha is None:

@@ -99,6 +99,7 @@ class FileWriter:
         progress: Progress | None,
         segmenter: Segmenter | None = None,
         analyses: Mapping[int | None, Analysis] | None = None,
+        loop_start: float | None = None,
     ) -> list[Path]:
         """Writes the files, and returns their paths.
 
@@ -107,6 +108,7 @@ class FileWriter:
             provenance: for the metadata of each file.
             segmenter: as in :func:`gsanet.results.clip_warnings.with_warnings`.
             analyses: that of each object, or under the key None that of all. If missing, a first pass makes them.
+            loop_start: the time at which a video behind the subject starts. If None, that of the first result.
 
         Raises:
             GsanetError: a file is an input or cannot be written, or no object was found for ``{id}``.
@@ -141,8 +143,8 @@ class FileWriter:
                     is_matte=self.content in _MATTES,
                     comment=provenance.comment,
                 )
-                background = open_background(self.background, pixel_aspect, edits.blur, clip.add_note)
-                behind = open_behind(edits, pixel_aspect, clip.add_note)
+                background = open_background(self.background, pixel_aspect, edits.blur, clip.add_note, loop_start)
+                behind = open_behind(edits, pixel_aspect, clip.add_note, loop_start)
                 renderer = Renderer(clip, edits, background, analysis, behind=behind, source=source)
                 targets.append(Target(stack.enter_context(output), id, renderer))
             write_targets(results, clip, targets, self.content, progress, segmenter)
