@@ -39,7 +39,7 @@ SOUND = "sound.mp4"
 _SIZES = ((1, 2560), (600, 1280), (3000, 960), (inf, 640))
 """Maximum number of frames of a clip, and the long side of their images in pixels. Smaller images save space."""
 
-_MASK_SIZE = 960
+MASK_SIZE = 960
 """Maximum long side of the mask that the page shows."""
 
 _STEREO_AAC = AudioFormat(frozenset(), "aac", rate=48_000, bits_per_channel=64_000)
@@ -138,7 +138,7 @@ def write_sound(clip: str | Path, start: float, end: float) -> bool:
     return False
 
 
-def encode_mask(result: FrameResult, image_size: int = _MASK_SIZE) -> bytes:
+def encode_mask(result: FrameResult, image_size: int = MASK_SIZE) -> bytes:
     """Probability, object IDs and opacity as one PNG file, as the page reads it.
 
     Red is the probability. Green and blue are the low and the high byte of the ID of the nearest object, so that the
@@ -152,7 +152,7 @@ def encode_mask(result: FrameResult, image_size: int = _MASK_SIZE) -> bytes:
     All images are opaque, because Safari multiplies colors by alpha, which destroys the values.
     """
     region = result.estimate_alpha()
-    alpha = cv2.convertScaleAbs(limit_size(matte(result.pixels, region).astype(np.float32), _MASK_SIZE), alpha=1 / 257)
+    alpha = cv2.convertScaleAbs(limit_size(matte(result.pixels, region).astype(np.float32), MASK_SIZE), alpha=1 / 257)
     png = _with_chunk(_encode_objects(result, alpha.shape[:2]), _MATTE_CHUNK, _encode_png(alpha))
     if result.low_res_probability.size > alpha.size:
         png = _with_chunk(png, _DETAIL_CHUNK, _encode_objects(result, result.low_res_probability.shape[:2]))

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from gsanet.preview.download.options import ExportOptions
-from gsanet.preview.frames import PreviewFrame, decode_mask, read_image, read_mask
+from gsanet.preview.frames import MASK_SIZE, PreviewFrame, decode_mask, read_image, read_mask
 from gsanet.results.correct.store import FrameMaps
 from gsanet.results.render.analysis import Analysis
 from gsanet.results.render.holes import HoleFinder
@@ -17,6 +17,7 @@ from gsanet.results.render.two_passes import Progress
 from gsanet.segment.result import result_from_masks
 from gsanet.utils.masks import object_mask
 from gsanet.video.clip import Clip, Frame
+from gsanet.video.resize import limited_size, resize
 
 
 def kept_maps(view: PreviewFrame, export: ExportOptions) -> FrameMaps:
@@ -31,10 +32,9 @@ def analyze(
     views: Sequence[PreviewFrame], export: ExportOptions, background: str, clip: Clip, progress: Progress
 ) -> Analysis:
     """The analysis of some frames, without their crop. The *clip* is not decoded."""
-    finder, meter = (
-        HoleFinder(export.fill_holes, float(clip.fps)),
-        LightMeter.open(background, export, clip.add_warning),
-    )
+    finder = HoleFinder(export.fill_holes, float(clip.fps))
+    meter = LightMeter.open(background, export, clip.add_warning)
+    size = limited_size((clip.height, clip.width), MASK_SIZE)  # the maps of a large clip differ in size
     for index, view in enumerate(views):
         is_measured = meter is not None and meter.needs(view.time, view.shot)
         if not (export.fill_holes or is_measured):
@@ -42,7 +42,7 @@ def analyze(
         progress(0, len(views))
         probability, _ = kept_maps(view, export)
         if export.fill_holes:
-            finder.add(object_mask(probability, export.threshold), index, view.shot)
+            finder.add(object_mask(resize(probability, size), export.threshold), index, view.shot)
         if meter is not None and is_measured:
             frame = Frame(index, view.time, "", cv2.cvtColor(read_image(Path(), view), cv2.COLOR_BGR2RGB))
             meter.add(result_from_masks(frame, probability, None, export.threshold).copy_with(shot=view.shot))

@@ -74,7 +74,7 @@ class HoleFinder:
         self._next: tuple[int, int] | None = None
 
     def add(self, mask: NDArray[np.bool_], index: int, shot: int) -> None:
-        """Adds the *mask* (h,w) of the frame with this *index*."""
+        """Adds the *mask* (h,w) of the frame with this *index*. All masks have one size."""
         if (index, shot) != self._next:
             self._visible, self._silhouette = [], None
         silhouette, reach, visible = fill_holes(mask), BAND * max(mask.shape), []
