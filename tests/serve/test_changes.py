@@ -46,15 +46,6 @@ def test_whole_objects_may_return_anywhere():
     assert gained[30, 370] and lost[30, 310]
 
 
-def test_a_speck_beside_an_erased_part_is_not_followed():
-    before, after = squares((0, 1), (20, 1), (200, 1)), squares((0, 1), (200, 1))
-    after[19, 210] = 1
-    wider = after.copy()
-    wider[19, 200:220] = 1
-    gained, lost = ClickedChanges.between(before, after).regions(squares((0, 1), (20, 1), (200, 1)), wider)
-    assert lost[30, 30] and not gained.any()
-
-
 @given(st.integers(0, 2**32 - 1))
 def test_clear_differences_are_wide_or_far_from_the_other_mask(seed):
     noise = np.random.default_rng(seed).random((2, 6, 40))

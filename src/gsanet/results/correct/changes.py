@@ -111,12 +111,10 @@ class ClickedChanges:
         old_ids, new_ids = {*visible_ids(before)}, {*visible_ids(after)}
         added = [*(new_ids - old_ids)]
         changes = [_Change(True, id, int((after == id).sum()), after == id) for id in added]
-        speck = (SETTINGS.rim * before.shape[1]) ** 2  # it would take all differences along the outline
         for adds in (True, False):
             parts = _difference(before, after, adds=adds) & ~np.isin(after, added)
             for part in large_components(parts, SETTINGS.changed_part):
-                if (area := int(part.sum())) > speck:
-                    changes.append(_Change(adds, 0, area, part))
+                changes.append(_Change(adds, 0, int(part.sum()), part))
         moved = wide_parts((before != after) & (before > 0) & (after > 0), SETTINGS.rim)
         return cls(changes, [*(old_ids - new_ids)], np.union1d(before[moved], after[moved]).tolist())
 
