@@ -65,12 +65,12 @@ class _Change:
         large = [label for label in (-areas).argsort(kind="stable").tolist() if label and areas[label] >= min_area]
         if not large:
             return 0
-        reach = sum(labels.shape) if self.id else SETTINGS.jump * labels.shape[1]
-        if not (box := bounding_box(self.place, ceil(reach) + 1)):
-            return 0
+        reach = SETTINGS.jump * labels.shape[1]
+        box = np.s_[:, :] if self.id else bounding_box(self.place, ceil(reach) + 1)
         distance, near = distance_to(self.place[box]), labels[box]
-        gaps = [distance[near == label].min(initial=reach) for label in large]
-        return int(large[np.argmin(gaps)]) if min(gaps) < np.float32(reach) else 0
+        gaps = {label: distance[near == label].min(initial=np.inf) for label in large}
+        nearest = min(gaps, key=gaps.__getitem__)
+        return int(nearest) if self.id or gaps[nearest] < reach else 0
 
 
 class _Differences:
