@@ -6,17 +6,17 @@ import pytest
 import torch
 from torch import nn
 
-from gsanet.training.narrow_convolutions import protect_narrow_convolutions
+from gsanet.training.narrow_convolutions import replace_strides_with_slices
 
 
 @pytest.mark.parametrize(("channels", "side"), [(3, 64), (4, 8), (7, 9)])
 def test_values_and_gradients_equal_those_of_the_strided_layer(channels, side):
     torch.manual_seed(0)
     strided, x = nn.Conv2d(channels, 8, 1, stride=2), torch.randn(2, channels, side, side)
-    protected = deepcopy(strided).to(memory_format=torch.channels_last)
-    protect_narrow_convolutions(protected)
-    expected, found = strided(x), protected(x.contiguous(memory_format=torch.channels_last))
+    sliced = deepcopy(strided).to(memory_format=torch.channels_last)
+    replace_strides_with_slices(sliced)
+    expected, found = strided(x), sliced(x.contiguous(memory_format=torch.channels_last))
     expected.square().mean().backward()
     found.square().mean().backward()
     torch.testing.assert_close(found, expected)
-    torch.testing.assert_close(protected.weight.grad, strided.weight.grad)
+    torch.testing.assert_close(sliced.weight.grad, strided.weight.grad)

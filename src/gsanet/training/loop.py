@@ -35,7 +35,7 @@ from gsanet.training.config import TrainingConfig, keep_normalization
 from gsanet.training.errors import readable_errors
 from gsanet.training.feature_cache import CachedSamples, cache_features
 from gsanet.training.log import RunLog
-from gsanet.training.narrow_convolutions import protect_narrow_convolutions
+from gsanet.training.narrow_convolutions import replace_strides_with_slices
 from gsanet.training.parallel import all_gather, launch_fabric, lock_folder, prepare_norms, train_mode
 from gsanet.training.pretrained_model import adopt_model, keep_free_weights
 from gsanet.training.run_folder import RunFolder
@@ -120,7 +120,7 @@ class _Trainer:
         """Model for validation and for the saved weights."""
         if fabric.device.type == "cpu":
             depthwise_in_float32(self.model)
-            protect_narrow_convolutions(self.model)
+            replace_strides_with_slices(self.model)
         optimizer = make_optimizer(self.model, self.config)
         self.parts = {
             "model": self.model,

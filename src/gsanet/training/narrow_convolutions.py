@@ -8,20 +8,20 @@ from functools import partial
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-_VECTOR = 16
+_SIMD_WIDTH = 16
 """Values in a vector of AVX-512. AVX2 has half as many."""
 
 
-def protect_narrow_convolutions(model: nn.Module) -> None:
+def replace_strides_with_slices(model: nn.Module) -> None:
     """Lets such layers of a *model* slice their input instead of having a stride, in place. The results are equal."""
     for layer in model.modules():
-        if type(layer) is nn.Conv2d and _is_affected(layer):
+        if type(layer) is nn.Conv2d and _crashes_onednn(layer):
             layer.forward = partial(_convolve_slice, layer)  # type: ignore[method-assign]
 
 
-def _is_affected(layer: nn.Conv2d) -> bool:
+def _crashes_onednn(layer: nn.Conv2d) -> bool:
     is_pointwise = layer.kernel_size == (1, 1) and layer.padding == (0, 0)
-    return is_pointwise and layer.stride != (1, 1) and layer.in_channels < _VECTOR
+    return is_pointwise and layer.stride != (1, 1) and layer.in_channels < _SIMD_WIDTH
 
 
 def _convolve_slice(layer: nn.Conv2d, x: Tensor) -> Tensor:
