@@ -103,6 +103,17 @@ def test_a_lost_connection_does_not_end_an_upload(page, clip):
     assert len(attempts) == 2 and page.locator(".notice", has_text="sent again").count() == 0
 
 
+def test_a_job_that_fails_before_the_answer_to_its_upload_is_named(page, client, clip, tmp_path):
+    def answer_at_the_end(route):
+        route.fulfill(status=202, json=wait_for_job(client, route.fetch().json()["id"]))
+
+    Image.effect_noise((200, 200), 60).save(half := tmp_path / "half.jpg")
+    half.write_bytes(half.read_bytes()[:4000])
+    page.route(lambda url: url.endswith("/v1/jobs"), answer_at_the_end)
+    drop(page, clip, half)
+    assert "truncated" in page.locator(".notice", has_text="half.jpg: ").inner_text()
+
+
 def test_a_removed_object_stays_removed_after_a_reload(page, rabbit_job):
     open_job(page, rabbit_job)
     wait_until(page, DONE)

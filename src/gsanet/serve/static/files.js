@@ -48,9 +48,10 @@ export class Files {
       const { max_size: size, max_seconds: seconds } = await getLimits();
       if (file.size > size * 1e6) throw new Error(`it is larger than ${size} MB, which this server takes.`);
       const job = await this.#submit(upload, { ...newClipOptions(), end: seconds }); // the handles choose another part
-      remember(job);
+      const { key } = remember(job);
       this.statuses.set(job.id, job);
       if (open || $('editor').hidden) this.open(job.id, file);
+      else if (job.state === 'failed') reportFailure(key, job); // no later status shows a change
     } catch (error) {
       if (!signal.aborted) this.#reject(upload, pageText(error.message));
     }
@@ -181,7 +182,7 @@ export class Files {
     for (const { key, steps, at, deleted } of clips()) {
       const job = this.statuses.get(steps[at].id), wasRunning = before.has(job?.id) && !isOver(before.get(job.id));
       if (job?.state !== 'failed' || deleted || key === this.editor.history.key) notice(key);
-      else if (wasRunning) notice(key, `${job.name}: ${causeOf(job)}`);
+      else if (wasRunning) reportFailure(key, job);
     }
   }
 
@@ -260,6 +261,9 @@ export class Files {
 
 /** Whether an address may open the clip of a job. Only Undo in its row brings a deleted clip back. */
 const canOpen = id => (id === SAMPLE || Boolean(clipOfJob(id))) && !clipOfJob(id)?.deleted;
+
+/** Names the failed job of a clip that is not open. */
+const reportFailure = (key, job) => notice(key, `${job.name}: ${causeOf(job)}`);
 
 /** The clips in the list of files. The sample is one of them when it has a job of its own. */
 const listed = () => clips().filter(({ steps }) => steps.some(({ id }) => id !== SAMPLE));
