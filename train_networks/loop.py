@@ -16,7 +16,6 @@ import numpy as np
 import torch
 from lightning_fabric import Fabric
 from timm.models.vision_transformer import Attention
-from timm.optim import Muon
 from timm.utils import ModelEmaV3
 from torch import Tensor, nn
 
@@ -26,6 +25,7 @@ from gsanet.utils.errors import GsanetError, Interrupted
 from gsanet.utils.files import atomic_write, make_folder
 from gsanet.utils.processes import handle_interrupts
 from train_networks.checkpoint import NETWORKS, Checkpoints
+from train_networks.optimizer import new_optimizer
 from train_networks.pool import Pool
 from train_networks.recipe import LoopSettings, RunSettings
 from train_networks.ring import Clips, Rendered, Ring, Schedule
@@ -36,10 +36,7 @@ GROUP = 5
 FALLING, LAST_RATE = 0.2, 0.02
 """The last share of the steps, in which the learning rate falls, and the factor at which it ends."""
 
-_WEIGHT_DECAY, _MAX_GRADIENT = 0.03, 1.0
-
-_MIN_CHANNELS = 16
-"""Of a matrix that Muon updates. Orthogonal updates do not suit the first and the last layer."""
+_MAX_GRADIENT = 1.0
 
 _LOG_EVERY = 20
 """Steps between the losses in ``metrics.csv``."""
@@ -106,7 +103,7 @@ class Trainer[Labels, Batch]:
         }
         self._networks = nn.ModuleDict(networks).to(fabric.device)
         self._average = ModelEmaV3(self._networks, settings.ema, use_warmup=True)
-        self._optimizer = _new_optimizer(self._networks)
+        self._optimizer = new_optimizer(self._networks)
         if self._file.is_file():
             self._load()
         _set_training_mode(self._networks, self._pretrained)
@@ -221,17 +218,6 @@ class Trainer[Labels, Batch]:
             if value != self._fixed_settings[name]:
                 raise GsanetError(f"{self._file} has the setting {name}={value}: keep it, or {restart}")
         self._step, self._first_clip, self._pretrained = saved["step"], saved["first_clip"], saved["pretrained"]
-
-
-def _new_optimizer(networks: nn.Module) -> Muon:
-    """Muon (Jordan et al., 2024) for the hidden layers, and Adam for the other parameters."""
-    matrices: list[Tensor] = []
-    others: list[Tensor] = []
-    for parameter in networks.parameters():
-        is_matrix = parameter.dim() > 1 and min(parameter.shape[:2]) >= _MIN_CHANNELS
-        (matrices if is_matrix else others).append(parameter)
-    groups = [{"params": matrices, "weight_decay": _WEIGHT_DECAY}, {"params": others, "use_fallback": True}]
-    return Muon(groups, nesterov=True, betas=(0.9, 0.98))
 
 
 def _set_training_mode(networks: nn.ModuleDict, pretrained: Sequence[str]) -> None:

@@ -28,9 +28,10 @@ from train_networks.maps import area, dilated, iou, peak
 from train_networks.ring import Clips
 from train_networks.tracker import canvas, pairs, samples
 from train_networks.tracker.clicks import box_around, clicks_on_errors, clicks_on_object, draw_clicks
+from train_networks.tracker.encoder import int8_encoder, torch_encoder
 from train_networks.tracker.errors import Appearance, piece_of_room, with_errors
 from train_networks.tracker.loss import NOISE
-from train_networks.tracker.network import KeyframeNetworks, load_encoder
+from train_networks.tracker.network import KeyframeNetworks
 from train_networks.tracker.prompts import draw_prompts
 from train_networks.tracker.targets import Targets
 
@@ -209,9 +210,17 @@ def test_shadows_are_brightened_as_in_the_engine(tiny_frames, gain):
 def test_features_in_bfloat16_differ_from_those_of_the_engine_by_less_than_the_noise():
     (frame,) = open_clip(sample_clip()).frames_at([0])
     rgb = resize(frame.image, (84, 140))
-    networks = KeyframeNetworks(load_encoder(), None, None, lambda: torch.autocast("cpu"))
+    networks = KeyframeNetworks(torch_encoder(torch.device("cpu")), None, None, lambda: torch.autocast("cpu"))
     own = networks.encode(torch.from_numpy(rgb).permute(2, 0, 1)[None] / 255)[0].numpy()
     assert 0 < (own - np.asarray(open_tracker("free").features(rgb, single_patches((84, 140))))).std() < NOISE
+
+
+@pytest.mark.process
+def test_features_on_a_cpu_are_those_of_the_engine():
+    images = np.stack([resize(frame.image, (84, 140)) for frame in open_clip(sample_clip()).frames_at([0, 20])])
+    own = int8_encoder()(torch.from_numpy(images).permute(0, 3, 1, 2) / 255)
+    expected = [open_tracker("free").features(image, single_patches((84, 140))) for image in images]
+    np.testing.assert_array_equal(own, expected)
 
 
 def test_patches_have_the_same_embedding_in_training():

@@ -8,11 +8,10 @@ import torch
 from torch import Tensor
 
 from gsanet.model.config import GSANetConfig
-from gsanet.model.mask_refiner import PATCH, MaskRefiner, Memory, RefinerOutput
-from gsanet.model_files.models import packaged_model
-from gsanet.runtime.torch_refiner import load_refiner
+from gsanet.model.mask_refiner import MaskRefiner, Memory, RefinerOutput
 from train_networks.detector.network import Detector, Patches
 from train_networks.maps import resized
+from train_networks.tracker.encoder import Encoder
 
 Autocast = Callable[[], AbstractContextManager[object]]
 
@@ -38,11 +37,6 @@ def new_decoder() -> MaskRefiner:
     return decoder
 
 
-def load_encoder() -> MaskRefiner:
-    """A tracker with the bundled DINOv2, which all models share. Training only calls its method ``encode``."""
-    return load_refiner(packaged_model("free").tracker)
-
-
 @dataclass(frozen=True)
 class KeyframeNetworks:
     """Runs the networks under *autocast*. Their outputs are float32, as prompts and losses need them.
@@ -50,7 +44,7 @@ class KeyframeNetworks:
     Images are (N,3,H,W), from 0 to 1.
     """
 
-    encoder: MaskRefiner
+    encoder: Encoder
     decoder: MaskRefiner
     detector: Detector
     autocast: Autocast
@@ -58,8 +52,7 @@ class KeyframeNetworks:
     def encode(self, rgb: Tensor) -> Tensor:
         """The features of the patches, (N,H/14,W/14,C)."""
         with self.autocast():
-            features = self.encoder.encode(2 * rgb - 1)
-        return torch.unflatten(features.float(), 1, (rgb.shape[2] // PATCH, rgb.shape[3] // PATCH))
+            return self.encoder(rgb).float()
 
     def embed(self, features: Tensor) -> Patches:
         """The layers of the detector that all seeds share."""

@@ -16,8 +16,9 @@ from train_networks.detector.views import WholePlan, crop_whole_views, plan_whol
 from train_networks.held_out import Frames
 from train_networks.ring import Clips, Rendered
 from train_networks.tracker.canvas import PairLabels
+from train_networks.tracker.encoder import open_encoder
 from train_networks.tracker.loss import tracker_loss
-from train_networks.tracker.network import Autocast, KeyframeNetworks, load_encoder
+from train_networks.tracker.network import Autocast, KeyframeNetworks
 from train_networks.tracker.pairs import PairPlan, crop_pairs, plan_pairs
 from train_networks.tracker.samples import render_pair
 from train_networks.tracker.validation import score_pairs, stack_pairs
@@ -46,7 +47,7 @@ class TrackerObjective:
         autocast: Autocast,
     ) -> None:
         self._library, self._validation, self._autocast = library, validation, autocast
-        self._encoder = load_encoder().to(device)
+        self._encoder = open_encoder(device)
         self._held_out = {name: stack_pairs(pairs, device) for name, pairs in held_out.items()}
 
     def render(self, rng: Generator) -> Rendered[PairLabels]:
