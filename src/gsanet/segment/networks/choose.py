@@ -136,13 +136,17 @@ def choose_networks(model: Model, options: Options, is_tracker: Callable[[Path],
 
 def _matting_name(options: Options) -> str | None:
     """Of the network that replaces that of the model, if there is one."""
-    return options.matting or os.environ.get(MATTING_VARIABLE) or (None if preset_of(options).has_matting else NONE)
+    return _option_or_variable(options.matting) or (None if preset_of(options).has_matting else NONE)
 
 
 def find_named_matting(option: str | os.PathLike[str] | None, free_weights: bool) -> NamedMatting | None:
     """The network of the *option* ``matting``, else that of the variable. See :func:`choose_matting`."""
-    name = option or os.environ.get(MATTING_VARIABLE)
-    return NamedMatting(choose_matting(os.fspath(name), free_weights), is_option=bool(option)) if name else None
+    name = _option_or_variable(option)
+    return NamedMatting(choose_matting(name, free_weights), is_option=bool(option)) if name else None
+
+
+def _option_or_variable(matting: str | os.PathLike[str] | None) -> str | None:
+    return os.fspath(matting) if matting else os.environ.get(MATTING_VARIABLE)
 
 
 def choose_matting(name: str | None, free_weights: bool) -> Path | None:
