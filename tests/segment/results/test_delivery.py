@@ -12,9 +12,10 @@ from video_pixels import rgba
 
 from gsanet import GsanetError, open_clip, remove, render, segment_to_file, segment_to_folder
 from gsanet.results.render.analysis import Analysis
+from gsanet.results.render.cutting import cut
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.effects import draw_shadow
-from gsanet.results.render.framing import box_at, centered_crops, choose_crop, cut
+from gsanet.results.render.framing import box_at, centered_crops, choose_crop
 from gsanet.results.render.renderer import Renderer
 from gsanet.segment.result import result_from_masks
 from gsanet.video.color.layer import Layer

@@ -4,8 +4,8 @@ from fractions import Fraction
 
 import numpy as np
 
+from gsanet.results.render.cutting import cut_layer
 from gsanet.results.render.edits import Edits
-from gsanet.results.render.framing import cut_layer
 from gsanet.results.render.looped_clip import LoopedClip, Note, ignore_note, source_hash
 from gsanet.utils.errors import GsanetError
 from gsanet.video.color.alpha import remove_white

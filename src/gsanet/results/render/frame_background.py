@@ -7,8 +7,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from gsanet.results.render.cutting import cut, fit_inside
 from gsanet.results.render.edits import DEFAULT_BLUR, Box
-from gsanet.results.render.framing import cut, fit_inside, moved
+from gsanet.results.render.framing import moved
 from gsanet.segment.backdrop.bars import area_between_bars
 from gsanet.segment.result import FrameResult
 from gsanet.utils.types import ImageArray

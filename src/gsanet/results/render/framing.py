@@ -1,9 +1,9 @@
-"""Crops a clip around its objects: to one steady box, or to a box that follows them."""
+"""Chooses the crop of a clip around its objects: one steady box, or a box that follows them."""
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import accumulate, groupby, pairwise, starmap
-from math import ceil, floor, nan
-from typing import Any, NamedTuple
+from math import ceil, nan
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -16,9 +16,7 @@ from gsanet.utils.errors import GsanetError
 from gsanet.utils.limits import MAX_IMAGE_PIXELS
 from gsanet.utils.types import Place
 from gsanet.video.clip import Clip
-from gsanet.video.color.layer import Layer
-from gsanet.video.color.yuv import Pixels, planes_of, with_planes
-from gsanet.video.resize import resize
+from gsanet.video.color.yuv import Pixels
 
 Crop = Box | list[Box]
 """One box for the whole clip, or one for each frame. Those of a shot have one size. They may reach beyond the frame."""
@@ -277,60 +275,6 @@ def placed(crop: Box, edits: Edits) -> Box:
     right = (width - new_width) / 2 - edits.move[0] * new_width
     down = height - new_height - edits.move[1] * new_height
     return x + round(right), y + round(down), max(1, round(new_width)), max(1, round(new_height))
-
-
-def fit_inside(box: Box, size: tuple[int, int]) -> tuple[int, int, int, int]:
-    """A *box*, reduced around its center and moved until it lies on whole pixels in a frame of *size* (H,W)."""
-    x, y, width, height = box
-    scale = min(1, size[1] / width, size[0] / height)
-    new_width, new_height = max(1, round(width * scale)), max(1, round(height * scale))
-    left = min(max(round(x) + (width - new_width) // 2, 0), size[1] - new_width)
-    top = min(max(round(y) + (height - new_height) // 2, 0), size[0] - new_height)
-    return left, top, new_width, new_height
-
-
-def cut(image: NDArray[Any], box: Box | None, size: tuple[int, int] | None = None) -> NDArray[Any]:
-    """A part of an image (H,W) or (H,W,C), scaled to *size* (h,w) if given. Beyond the image it is 0.
-
-    Without a *box*, the result is the image itself. Otherwise it is a copy.
-    """
-    if box is None:
-        return image
-    (x, y, width, height), (rows, columns) = box, image.shape[:2]
-    size = size or (height, width)
-    part = _resample(image, box, size)
-    left, right = (max(0, round((side - x) * size[1] / width)) for side in (0, columns))
-    top, bottom = (max(0, round((side - y) * size[0] / height)) for side in (0, rows))
-    part[:top] = part[bottom:] = part[:, :left] = part[:, right:] = 0
-    return part
-
-
-def cut_layer(layer: Layer, box: Box, size: tuple[int, int]) -> Layer:
-    """Like :func:`cut`. Planes need an even *size*."""
-    first, *chroma = planes_of(layer.colors)
-    halves = (_resample(plane, [value / 2 for value in box], (size[0] // 2, size[1] // 2)) for plane in chroma)
-    return Layer(with_planes(layer.colors, (_resample(first, box, size), *halves)), cut(layer.alpha, box, size))
-
-
-def _resample(image: NDArray[Any], box: Sequence[float], size: tuple[int, int]) -> NDArray[Any]:
-    """Repeats the border of the *image*, because a constant one would darken its outermost pixels."""
-    x, y, width, height = box
-    step = np.divide((width, height), size[::-1])
-    if size[0] < height:  # interpolation alone would skip pixels
-        rows, columns = _span(y, height, step[1], image.shape[0]), _span(x, width, step[0], image.shape[1])
-        part, x, y = image[rows, columns], x - columns.start, y - rows.start
-        image = resize(part, (max(1, round(part.shape[0] / step[1])), max(1, round(part.shape[1] / step[0]))))
-        reduction = np.divide(image.shape[1::-1], part.shape[1::-1])
-        step, (x, y) = reduction * step, reduction * (x, y)
-    matrix = np.column_stack([np.diag(step), np.add((x, y), (step - 1) / 2)])
-    flags = cv2.WARP_INVERSE_MAP | (cv2.INTER_LINEAR if (matrix % 1).any() else cv2.INTER_NEAREST)
-    return cv2.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=cv2.BORDER_REPLICATE)
-
-
-def _span(start: float, length: float, step: float, side: int) -> slice:
-    """The pixels on one *side* of an image that a crop reads with this *step* between its pixels; at least one."""
-    first = min(max(0, floor(start - step)), side - 1)
-    return slice(first, max(first + 1, ceil(start + length + step)))
 
 
 def _without_gaps(bounds: NDArray[np.float64], size: tuple[int, int]) -> NDArray[np.float64]:

@@ -16,10 +16,11 @@ from numpy.typing import NDArray
 from gsanet.results.render.analysis import NO_ANALYSIS, Analysis
 from gsanet.results.render.background import Background
 from gsanet.results.render.behind import BehindLayer
+from gsanet.results.render.cutting import cut, cut_layer
 from gsanet.results.render.edits import DEFAULT_BLUR, HIDING_BLUR, NO_EDITS, Edits
 from gsanet.results.render.effects import draw_outline, draw_shadow, edit_matte, hardened, tinted, with_alpha
 from gsanet.results.render.frame_background import FrameBackground
-from gsanet.results.render.framing import box_at, crop_size, cut, cut_layer, placed
+from gsanet.results.render.framing import box_at, crop_size, placed
 from gsanet.results.render.ground_truth import Truth
 from gsanet.results.render.holes import close_holes, with_closed_holes
 from gsanet.results.render.light import Grade, relit
