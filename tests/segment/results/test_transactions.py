@@ -50,15 +50,20 @@ def _working_directory(request, results, monkeypatch):
 
 @pytest.fixture
 def before(monkeypatch):
-    """Runs an action before one call of a function."""
+    """Runs an action before one call of a function.
 
-    def patch(place, action, number=0):
+    The action stands for another process, which protects no inputs. A signal does not: the main thread would end its
+    protection of the inputs while they are hidden, and they would stay protected in later tests.
+    """
+
+    def patch(place, action, number=0, *, is_signal=False):
         function, calls = getattr(*place), count()
 
         def patched(*arguments, **options):
             if next(calls) == number:
                 with monkeypatch.context() as other_process:
-                    other_process.setattr("gsanet.utils.input_files._protected", [])
+                    if not is_signal:
+                        other_process.setattr("gsanet.utils.input_files._protected", [])
                     action()
             return function(*arguments, **options)
 
@@ -154,7 +159,7 @@ def test_files_render_in_parallel_and_beside_a_new_output(results, before, tmp_p
 def test_a_stopped_undo_says_what_has_happened(results, before, moment, is_done):
     for place in (ADDED, OTHER):
         correct_results(results, keep=[point(place)])
-    before(moment[0], lambda: signal.raise_signal(signal.SIGINT), moment[1])
+    before(moment[0], lambda: signal.raise_signal(signal.SIGINT), moment[1], is_signal=True)
     code, output = run_command("correct", results, "--undo")
     assert (code, "is as it was" in output) == ((0, False) if is_done else (130, True)), output
     assert shown(results) == [{ADDED, LARGE, SMALL} | (set() if is_done else {OTHER})] * FRAMES
@@ -169,14 +174,14 @@ def test_a_stop_that_a_library_turns_into_an_error_says_the_same(results, before
             raise RuntimeError("cannot release un-acquired lock") from None
 
     correct_results(results, keep=[point(ADDED)])
-    before(LOCK, stop)
+    before(LOCK, stop, is_signal=True)
     code, output = run_command("correct", results, "--undo")
     assert code == 130 and "is as it was" in output
 
 
 @pytest.mark.usefixtures("_working_directory", "ctrl_c")
 def test_python_gets_its_ctrl_c_after_the_whole_replacement(results, before):
-    before(RENAME, lambda: signal.raise_signal(signal.SIGINT), 1)
+    before(RENAME, lambda: signal.raise_signal(signal.SIGINT), 1, is_signal=True)
     with pytest.raises(KeyboardInterrupt):
         correct_results(results, keep=[point(ADDED)])
     assert shown(results) == [{ADDED, LARGE, SMALL}] * FRAMES
