@@ -12,7 +12,7 @@ from video_pixels import rgba
 
 from gsanet import GsanetError, open_clip, remove, render, segment_to_file, segment_to_folder
 from gsanet.results.render.analysis import Analysis
-from gsanet.results.render.cutting import cut
+from gsanet.results.render.cropping import crop_image
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.effects import draw_shadow
 from gsanet.results.render.framing import box_at, centered_crops, choose_crop
@@ -159,7 +159,9 @@ def test_a_result_beyond_the_limit_for_frames_is_refused():
 @pytest.mark.parametrize("box", [(40, 20, 120, 80), (-60, -20, 120, 80), (500, 300, 120, 80)])
 def test_a_reduced_crop_keeps_its_place(box):
     ramp = np.add.outer(np.arange(200), np.arange(300)).astype(np.float32)
-    assert cut(ramp, box, (20, 30)) == pytest.approx(cut(ramp, box).reshape(20, 4, 30, 4).mean((1, 3)), abs=0.5)
+    assert crop_image(ramp, box, (20, 30)) == pytest.approx(
+        crop_image(ramp, box).reshape(20, 4, 30, 4).mean((1, 3)), abs=0.5
+    )
 
 
 def test_the_shadow_is_black_and_lies_under_the_subject():

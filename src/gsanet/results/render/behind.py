@@ -4,7 +4,7 @@ from fractions import Fraction
 
 import numpy as np
 
-from gsanet.results.render.cutting import cut_layer
+from gsanet.results.render.cropping import crop_layer
 from gsanet.results.render.edits import Edits
 from gsanet.results.render.looped_clip import LoopedClip, Note, ignore_note, source_hash
 from gsanet.utils.errors import GsanetError
@@ -34,7 +34,7 @@ class BehindLayer:
         # Scaling comes first, so the colors of transparent pixels have no weight.
         colors = remove_white(resize(frame.image, (rows, columns)), alpha)
         box = ((columns - width) // 2, (rows - height) // 2, width, height)
-        return cut_layer(Layer(colors, alpha), box, (height, width))
+        return crop_layer(Layer(colors, alpha), box, (height, width))
 
 
 def open_behind(

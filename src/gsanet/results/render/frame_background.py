@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from gsanet.results.render.cutting import cut, fit_inside
+from gsanet.results.render.cropping import crop_image, fit_inside
 from gsanet.results.render.edits import DEFAULT_BLUR, Box
 from gsanet.results.render.framing import moved
 from gsanet.segment.backdrop.bars import area_between_bars
@@ -59,13 +59,13 @@ class FrameBackground:
         frame_size, whole = (alpha.shape[0], alpha.shape[1]), self._of_image(pixels, alpha)
         moves = self.blur is None or inverted
         if moves and fit_inside(crop, frame_size) == crop:
-            return cut(whole, crop, size)
+            return crop_image(whole, crop, size)
         blurred = whole if self.blur else FrameBackground(DEFAULT_BLUR, self.gray)._of_image(pixels, alpha)
         x, y, width, height = fit_inside(unplaced, frame_size)
         fill = resize(blurred[y : y + height, x : x + width], size)
         if not moves:
             return fill
-        return np.where(cut(np.ones_like(alpha), crop, size)[..., None] > 0, cut(whole, crop, size), fill)
+        return np.where(crop_image(np.ones_like(alpha), crop, size)[..., None] > 0, crop_image(whole, crop, size), fill)
 
 
 def _blurred(pixels: Pixels, alpha: ImageArray, strength: int) -> ImageArray:

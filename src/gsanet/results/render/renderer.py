@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from gsanet.results.render.analysis import NO_ANALYSIS, Analysis
 from gsanet.results.render.background import Background
 from gsanet.results.render.behind import BehindLayer
-from gsanet.results.render.cutting import cut, cut_layer
+from gsanet.results.render.cropping import crop_image, crop_layer
 from gsanet.results.render.edits import DEFAULT_BLUR, HIDING_BLUR, NO_EDITS, Edits
 from gsanet.results.render.effects import draw_outline, draw_shadow, edit_matte, hardened, tinted, with_alpha
 from gsanet.results.render.frame_background import FrameBackground
@@ -122,7 +122,7 @@ class RenderedFrame:
         if renderer.source is None or file.path.suffix.lower() != ".mov":
             return image
         remainder = renderer.source.remainder(self.result.name, self.result.image)
-        return add_remainder(as_rgb(image), layer.alpha, cut(remainder, self._box, renderer.size))
+        return add_remainder(as_rgb(image), layer.alpha, crop_image(remainder, self._box, renderer.size))
 
     @cached_property
     def cutout(self) -> ImageArray:
@@ -141,7 +141,7 @@ class RenderedFrame:
             return self.cutout[..., 3] * np.uint16(257)
         alpha = close_holes(matte(self.result.pixels, self._region), self._holes)
         alpha = edit_matte(hardened(alpha) if self._edits.harden else alpha, self._edits)
-        return cut(alpha, self._box, self._renderer.size)
+        return crop_image(alpha, self._box, self._renderer.size)
 
     @property
     def matte(self) -> ImageArray:
@@ -194,7 +194,7 @@ class RenderedFrame:
             layer = Layer(image, alpha) if edits.invert else with_alpha(layer, image, alpha)
         whole_alpha = layer.alpha
         if self._box and size:
-            layer, scale = cut_layer(layer, self._box, size), size[0] / self._box[3]
+            layer, scale = crop_layer(layer, self._box, size), size[0] / self._box[3]
         if grades and (background := self._renderer.background):
             layer = relit(layer, grades, self.result.index, background(self.result, layer.alpha), edits.scale)
         if self._renderer.tint is not None:

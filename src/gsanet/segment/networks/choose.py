@@ -136,16 +136,16 @@ def choose_networks(model: Model, options: Options, is_tracker: Callable[[Path],
 
 def _matting_name(options: Options) -> str | None:
     """Of the network that replaces that of the model, if there is one."""
-    return _option_or_variable(options.matting) or (None if preset_of(options).has_matting else NONE)
+    return _requested_matting(options.matting) or (None if preset_of(options).has_matting else NONE)
 
 
 def find_named_matting(option: str | os.PathLike[str] | None, free_weights: bool) -> NamedMatting | None:
     """The network of the *option* ``matting``, else that of the variable. See :func:`choose_matting`."""
-    name = _option_or_variable(option)
+    name = _requested_matting(option)
     return NamedMatting(choose_matting(name, free_weights), is_option=bool(option)) if name else None
 
 
-def _option_or_variable(matting: str | os.PathLike[str] | None) -> str | None:
+def _requested_matting(matting: str | os.PathLike[str] | None) -> str | None:
     return os.fspath(matting) if matting else os.environ.get(MATTING_VARIABLE)
 
 

@@ -1,4 +1,4 @@
-"""Cuts a box out of an image, and scales it."""
+"""Crops an image to a box, and scales it."""
 
 from collections.abc import Sequence
 from math import ceil, floor
@@ -24,7 +24,7 @@ def fit_inside(box: Box, size: tuple[int, int]) -> tuple[int, int, int, int]:
     return left, top, new_width, new_height
 
 
-def cut(image: NDArray[Any], box: Box | None, size: tuple[int, int] | None = None) -> NDArray[Any]:
+def crop_image(image: NDArray[Any], box: Box | None, size: tuple[int, int] | None = None) -> NDArray[Any]:
     """A part of an image (H,W) or (H,W,C), scaled to *size* (h,w) if given. Beyond the image it is 0.
 
     Without a *box*, the result is the image itself. Otherwise it is a copy.
@@ -40,11 +40,11 @@ def cut(image: NDArray[Any], box: Box | None, size: tuple[int, int] | None = Non
     return part
 
 
-def cut_layer(layer: Layer, box: Box, size: tuple[int, int]) -> Layer:
-    """Like :func:`cut`. Planes need an even *size*."""
+def crop_layer(layer: Layer, box: Box, size: tuple[int, int]) -> Layer:
+    """Like :func:`crop_image`. Planes need an even *size*."""
     first, *chroma = planes_of(layer.colors)
     halves = (_resample(plane, [value / 2 for value in box], (size[0] // 2, size[1] // 2)) for plane in chroma)
-    return Layer(with_planes(layer.colors, (_resample(first, box, size), *halves)), cut(layer.alpha, box, size))
+    return Layer(with_planes(layer.colors, (_resample(first, box, size), *halves)), crop_image(layer.alpha, box, size))
 
 
 def _resample(image: NDArray[Any], box: Sequence[float], size: tuple[int, int]) -> NDArray[Any]:
@@ -52,7 +52,8 @@ def _resample(image: NDArray[Any], box: Sequence[float], size: tuple[int, int]) 
     x, y, width, height = box
     step = np.divide((width, height), size[::-1])
     if size[0] < height:  # interpolation alone would skip pixels
-        rows, columns = _span(y, height, step[1], image.shape[0]), _span(x, width, step[0], image.shape[1])
+        rows = _source_slice(y, height, step[1], image.shape[0])
+        columns = _source_slice(x, width, step[0], image.shape[1])
         part, x, y = image[rows, columns], x - columns.start, y - rows.start
         image = resize(part, (max(1, round(part.shape[0] / step[1])), max(1, round(part.shape[1] / step[0]))))
         reduction = np.divide(image.shape[1::-1], part.shape[1::-1])
@@ -62,7 +63,7 @@ def _resample(image: NDArray[Any], box: Sequence[float], size: tuple[int, int]) 
     return cv2.warpAffine(image, matrix, size[::-1], flags=flags, borderMode=cv2.BORDER_REPLICATE)
 
 
-def _span(start: float, length: float, step: float, side: int) -> slice:
+def _source_slice(start: float, length: float, step: float, side: int) -> slice:
     """The pixels on one *side* of an image that a crop reads with this *step* between its pixels; at least one."""
     first = min(max(0, floor(start - step)), side - 1)
     return slice(first, max(first + 1, ceil(start + length + step)))
