@@ -28,7 +28,8 @@ _TRANSLUCENT = 0.3
 
 def draw_overlay(rng: Generator, size: Size) -> Layer:
     """The front layer of frames of this *size*. The camera does not move it."""
-    return replace(pick(rng, (caption, caption, caption, name_bar, logo))(rng, size), only_colors=True)
+    # Name bars are the hardest: they hide the outline of the subject.
+    return replace(pick(rng, (caption, caption, name_bar, name_bar, logo))(rng, size), only_colors=True)
 
 
 def caption(rng: Generator, size: Size) -> Layer:
