@@ -64,7 +64,7 @@ def test_labelled_clips_become_videos_of_the_generator(library, tmp_path, monkey
     assert [record.path for record in read_clips(out)] == ["moving.mp4"] and teacher.segment.call_count == 1
 
     extended = library.with_clips(tmp_path, read_clips(out) * 1000)
-    clip = draw_clip(np.random.default_rng(0), extended, SIZE, Style(0, 1, (0.4, 0.6)))
+    clip = draw_clip(np.random.default_rng(0), extended, SIZE, Style(0, 1, (0.4, 0.6), overlays=0))
     for frame in map(clip.render, (-20, 0, 3, 20)):
         is_subject = frame.alpha([clip.subject]) > 0.5
         red = frame.image[..., 0].astype(int) - frame.image[..., 2]
